@@ -1490,6 +1490,191 @@ func (*produceAnswer) MessageName() string { return "ProduceResponse" }
 // spare capacity of dst.
 func (x *produceAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 	switch version {
+	case 0:
+		end := len(dst) + 150
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[150]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		o += 4
+		{
+			x := &x.Topics[0]
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.Offset))
+				o += 14
+			}
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	case 1:
+		end := len(dst) + 154
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[154]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		o += 4
+		{
+			x := &x.Topics[0]
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.Offset))
+				o += 14
+			}
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		o += 4
+		b = b[:len(b)+o]
+		return b, nil
+	case 2, 3, 4:
+		end := len(dst) + 162
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[162]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		o += 4
+		{
+			x := &x.Topics[0]
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+14:o+22], 0xffffffffffffffff) // LogAppendTimeMs
+				o += 22
+			}
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		o += 4
+		b = b[:len(b)+o]
+		return b, nil
+	case 5, 6, 7:
+		end := len(dst) + 170
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[170]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		o += 4
+		{
+			x := &x.Topics[0]
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+14:o+22], 0xffffffffffffffff) // LogAppendTimeMs
+				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
+				o += 30
+			}
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		o += 4
+		b = b[:len(b)+o]
+		return b, nil
+	case 8:
+		end := len(dst) + 176
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[176]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		o += 4
+		{
+			x := &x.Topics[0]
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+14:o+22], 0xffffffffffffffff) // LogAppendTimeMs
+				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
+				binary.BigEndian.PutUint32(v[o+30:o+34], 0)      // RecordErrors is empty
+				binary.BigEndian.PutUint16(v[o+34:o+36], 0xffff) // ErrorMessage is null
+				o += 36
+			}
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		o += 4
+		b = b[:len(b)+o]
+		return b, nil
 	case 9, 10, 11, 12:
 		end := len(dst) + 168
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
@@ -1602,6 +1787,211 @@ func (x *produceAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
+	case 0:
+		end := len(dst) + 158
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[158]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		o += 4
+		{
+			x := &x.Topics[0]
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.Offset))
+				o += 14
+			}
+		}
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 1:
+		end := len(dst) + 162
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[162]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		o += 4
+		{
+			x := &x.Topics[0]
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.Offset))
+				o += 14
+			}
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		o += 4
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 2, 3, 4:
+		end := len(dst) + 170
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[170]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		o += 4
+		{
+			x := &x.Topics[0]
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+14:o+22], 0xffffffffffffffff) // LogAppendTimeMs
+				o += 22
+			}
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		o += 4
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 5, 6, 7:
+		end := len(dst) + 178
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[178]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		o += 4
+		{
+			x := &x.Topics[0]
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+14:o+22], 0xffffffffffffffff) // LogAppendTimeMs
+				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
+				o += 30
+			}
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		o += 4
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 8:
+		end := len(dst) + 184
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[184]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		o += 4
+		{
+			x := &x.Topics[0]
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+14:o+22], 0xffffffffffffffff) // LogAppendTimeMs
+				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
+				binary.BigEndian.PutUint32(v[o+30:o+34], 0)      // RecordErrors is empty
+				binary.BigEndian.PutUint16(v[o+34:o+36], 0xffff) // ErrorMessage is null
+				o += 36
+			}
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		o += 4
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
 	case 9, 10, 11, 12:
 		end := len(dst) + 177
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
@@ -2216,6 +2606,335 @@ func (*fetchAnswer) MessageName() string { return "FetchResponse" }
 // spare capacity of dst.
 func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 	switch version {
+	case 0:
+		end := len(dst) + 154
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[154]byte)(dst[len(dst):end:end]), 0
+		if (x.Code != 0) && !(func() bool {
+			for i := range x.Topics {
+				if x := &x.Topics[i]; !(x == nil) && (func() bool {
+					for i := range x.Partitions {
+						if x := &x.Partitions[i]; !(x == nil) && (x.Code != 0) {
+							return true
+						}
+					}
+					return false
+				}()) {
+					return true
+				}
+			}
+			return false
+		}()) {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		o += 4
+		{
+			x := &x.Topics[0]
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				o += 14
+				if len(x.Records) > 16382 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				o += 4
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+			}
+		}
+		return b, nil
+	case 1, 2, 3:
+		end := len(dst) + 158
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[158]byte)(dst[len(dst):end:end]), 0
+		if (x.Code != 0) && !(func() bool {
+			for i := range x.Topics {
+				if x := &x.Topics[i]; !(x == nil) && (func() bool {
+					for i := range x.Partitions {
+						if x := &x.Partitions[i]; !(x == nil) && (x.Code != 0) {
+							return true
+						}
+					}
+					return false
+				}()) {
+					return true
+				}
+			}
+			return false
+		}()) {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:o+8], 1) // one element
+		o += 8
+		{
+			x := &x.Topics[0]
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				o += 14
+				if len(x.Records) > 16382 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				o += 4
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+			}
+		}
+		return b, nil
+	case 4:
+		end := len(dst) + 170
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[170]byte)(dst[len(dst):end:end]), 0
+		if (x.Code != 0) && !(func() bool {
+			for i := range x.Topics {
+				if x := &x.Topics[i]; !(x == nil) && (func() bool {
+					for i := range x.Partitions {
+						if x := &x.Partitions[i]; !(x == nil) && (x.Code != 0) {
+							return true
+						}
+					}
+					return false
+				}()) {
+					return true
+				}
+			}
+			return false
+		}()) {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:o+8], 1) // one element
+		o += 8
+		{
+			x := &x.Topics[0]
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
+				binary.BigEndian.PutUint32(v[o+22:o+26], 0) // AbortedTransactions is empty
+				o += 26
+				if len(x.Records) > 16382 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				o += 4
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+			}
+		}
+		return b, nil
+	case 5, 6:
+		end := len(dst) + 178
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[178]byte)(dst[len(dst):end:end]), 0
+		if (x.Code != 0) && !(func() bool {
+			for i := range x.Topics {
+				if x := &x.Topics[i]; !(x == nil) && (func() bool {
+					for i := range x.Partitions {
+						if x := &x.Partitions[i]; !(x == nil) && (x.Code != 0) {
+							return true
+						}
+					}
+					return false
+				}()) {
+					return true
+				}
+			}
+			return false
+		}()) {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:o+8], 1) // one element
+		o += 8
+		{
+			x := &x.Topics[0]
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
+				binary.BigEndian.PutUint32(v[o+30:o+34], 0) // AbortedTransactions is empty
+				o += 34
+				if len(x.Records) > 16382 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				o += 4
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+			}
+		}
+		return b, nil
+	case 7, 8, 9, 10:
+		end := len(dst) + 184
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[184]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 0)  // SessionID
+		binary.BigEndian.PutUint32(v[o+10:o+14], 1) // one element
+		o += 14
+		{
+			x := &x.Topics[0]
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
+				binary.BigEndian.PutUint32(v[o+30:o+34], 0) // AbortedTransactions is empty
+				o += 34
+				if len(x.Records) > 16382 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				o += 4
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+			}
+		}
+		return b, nil
+	case 11:
+		end := len(dst) + 188
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[188]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 0)  // SessionID
+		binary.BigEndian.PutUint32(v[o+10:o+14], 1) // one element
+		o += 14
+		{
+			x := &x.Topics[0]
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
+				binary.BigEndian.PutUint32(v[o+30:o+34], 0)          // AbortedTransactions is empty
+				binary.BigEndian.PutUint32(v[o+34:o+38], 0xffffffff) // PreferredReadReplica
+				o += 38
+				if len(x.Records) > 16382 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				o += 4
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+			}
+		}
+		return b, nil
 	case 12:
 		end := len(dst) + 176
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
@@ -2340,6 +3059,359 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
+	case 0:
+		end := len(dst) + 162
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[162]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		if (x.Code != 0) && !(func() bool {
+			for i := range x.Topics {
+				if x := &x.Topics[i]; !(x == nil) && (func() bool {
+					for i := range x.Partitions {
+						if x := &x.Partitions[i]; !(x == nil) && (x.Code != 0) {
+							return true
+						}
+					}
+					return false
+				}()) {
+					return true
+				}
+			}
+			return false
+		}()) {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		o += 4
+		{
+			x := &x.Topics[0]
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				o += 14
+				if len(x.Records) > 16382 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				o += 4
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+			}
+		}
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 1, 2, 3:
+		end := len(dst) + 166
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[166]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		if (x.Code != 0) && !(func() bool {
+			for i := range x.Topics {
+				if x := &x.Topics[i]; !(x == nil) && (func() bool {
+					for i := range x.Partitions {
+						if x := &x.Partitions[i]; !(x == nil) && (x.Code != 0) {
+							return true
+						}
+					}
+					return false
+				}()) {
+					return true
+				}
+			}
+			return false
+		}()) {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:o+8], 1) // one element
+		o += 8
+		{
+			x := &x.Topics[0]
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				o += 14
+				if len(x.Records) > 16382 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				o += 4
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+			}
+		}
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 4:
+		end := len(dst) + 178
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[178]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		if (x.Code != 0) && !(func() bool {
+			for i := range x.Topics {
+				if x := &x.Topics[i]; !(x == nil) && (func() bool {
+					for i := range x.Partitions {
+						if x := &x.Partitions[i]; !(x == nil) && (x.Code != 0) {
+							return true
+						}
+					}
+					return false
+				}()) {
+					return true
+				}
+			}
+			return false
+		}()) {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:o+8], 1) // one element
+		o += 8
+		{
+			x := &x.Topics[0]
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
+				binary.BigEndian.PutUint32(v[o+22:o+26], 0) // AbortedTransactions is empty
+				o += 26
+				if len(x.Records) > 16382 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				o += 4
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+			}
+		}
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 5, 6:
+		end := len(dst) + 186
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[186]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		if (x.Code != 0) && !(func() bool {
+			for i := range x.Topics {
+				if x := &x.Topics[i]; !(x == nil) && (func() bool {
+					for i := range x.Partitions {
+						if x := &x.Partitions[i]; !(x == nil) && (x.Code != 0) {
+							return true
+						}
+					}
+					return false
+				}()) {
+					return true
+				}
+			}
+			return false
+		}()) {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:o+8], 1) // one element
+		o += 8
+		{
+			x := &x.Topics[0]
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
+				binary.BigEndian.PutUint32(v[o+30:o+34], 0) // AbortedTransactions is empty
+				o += 34
+				if len(x.Records) > 16382 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				o += 4
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+			}
+		}
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 7, 8, 9, 10:
+		end := len(dst) + 192
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[192]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 0)  // SessionID
+		binary.BigEndian.PutUint32(v[o+10:o+14], 1) // one element
+		o += 14
+		{
+			x := &x.Topics[0]
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
+				binary.BigEndian.PutUint32(v[o+30:o+34], 0) // AbortedTransactions is empty
+				o += 34
+				if len(x.Records) > 16382 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				o += 4
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+			}
+		}
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 11:
+		end := len(dst) + 196
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[196]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 0)  // SessionID
+		binary.BigEndian.PutUint32(v[o+10:o+14], 1) // one element
+		o += 14
+		{
+			x := &x.Topics[0]
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
+				binary.BigEndian.PutUint32(v[o+30:o+34], 0)          // AbortedTransactions is empty
+				binary.BigEndian.PutUint32(v[o+34:o+38], 0xffffffff) // PreferredReadReplica
+				o += 38
+				if len(x.Records) > 16382 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				o += 4
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+			}
+		}
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
 	case 12:
 		end := len(dst) + 185
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
@@ -2708,6 +3780,77 @@ func (*listAnswer) MessageName() string { return "ListGroupsResponse" }
 // spare capacity of dst.
 func (x *listAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 	switch version {
+	case 0:
+		end := len(dst) + 262
+		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[262]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint16(v[o+0:o+2], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+2:o+6], 1) // one element
+		o += 6
+		{
+			x := x.Groups[0]
+			_ = x
+			{
+				s := []byte(x.ID)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.ProtocolType)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	case 1, 2:
+		end := len(dst) + 266
+		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[266]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 1) // one element
+		o += 10
+		{
+			x := x.Groups[0]
+			_ = x
+			{
+				s := []byte(x.ID)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.ProtocolType)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		b = b[:len(b)+o]
+		return b, nil
 	case 3:
 		end := len(dst) + 263
 		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || uint(end) > uint(cap(dst)) {
@@ -2883,6 +4026,85 @@ func (x *listAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 func (x *listAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
+	case 0:
+		end := len(dst) + 270
+		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || h.Key != fastcodec.ListGroups || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[270]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		binary.BigEndian.PutUint16(v[o+0:o+2], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+2:o+6], 1) // one element
+		o += 6
+		{
+			x := x.Groups[0]
+			_ = x
+			{
+				s := []byte(x.ID)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.ProtocolType)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 1, 2:
+		end := len(dst) + 274
+		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || h.Key != fastcodec.ListGroups || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[274]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 1) // one element
+		o += 10
+		{
+			x := x.Groups[0]
+			_ = x
+			{
+				s := []byte(x.ID)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.ProtocolType)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
 	case 3:
 		end := len(dst) + 272
 		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || h.Key != fastcodec.ListGroups || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
@@ -3160,6 +4382,27 @@ func (*heartbeatAnswer) MessageName() string { return "HeartbeatResponse" }
 // spare capacity of dst.
 func (x *heartbeatAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 	switch version {
+	case 0:
+		end := len(dst) + 2
+		if x == nil || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[2]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint16(v[o+0:o+2], uint16(x.Code))
+		o += 2
+		b = b[:len(b)+o]
+		return b, nil
+	case 1, 2, 3:
+		end := len(dst) + 6
+		if x == nil || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[6]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+		o += 6
+		b = b[:len(b)+o]
+		return b, nil
 	case 4:
 		end := len(dst) + 7
 		if x == nil || uint(end) > uint(cap(dst)) {
@@ -3193,6 +4436,35 @@ func (x *heartbeatAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 func (x *heartbeatAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
+	case 0:
+		end := len(dst) + 10
+		if x == nil || h.Key != fastcodec.Heartbeat || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[10]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		binary.BigEndian.PutUint16(v[o+0:o+2], uint16(x.Code))
+		o += 2
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 1, 2, 3:
+		end := len(dst) + 14
+		if x == nil || h.Key != fastcodec.Heartbeat || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[14]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+		o += 6
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
 	case 4:
 		end := len(dst) + 16
 		if x == nil || h.Key != fastcodec.Heartbeat || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {

@@ -536,6 +536,99 @@ func (*produceRequest) MessageName() string { return "ProduceRequest" }
 // spare capacity of dst.
 func (x *produceRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 	switch version {
+	case 0, 1, 2:
+		end := len(dst) + 150
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[150]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint16(v[o+0:o+2], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+2:o+6], uint32(x.TimeoutMs))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 1) // one element
+		o += 10
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				o += 4
+				if len(x.Records) > 16382 {
+					break
+				}
+				if x.Records == nil {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				o += 4
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+			}
+		}
+		return b, nil
+	case 3, 4, 5, 6, 7, 8:
+		end := len(dst) + 152
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[152]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint16(v[o+0:o+2], 0xffff) // TransactionalID is null
+		binary.BigEndian.PutUint16(v[o+2:o+4], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.TimeoutMs))
+		binary.BigEndian.PutUint32(v[o+8:o+12], 1) // one element
+		o += 12
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				o += 4
+				if len(x.Records) > 16382 {
+					break
+				}
+				if x.Records == nil {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				o += 4
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+			}
+		}
+		return b, nil
 	case 9, 10, 11, 12:
 		end := len(dst) + 142
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
@@ -648,6 +741,129 @@ func (x *produceRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 func (x *produceRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
+	case 0, 1, 2:
+		end := len(dst) + 290
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[290]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 0<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPutID((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		stored = o
+		binary.BigEndian.PutUint16(v[o+0:o+2], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+2:o+6], uint32(x.TimeoutMs))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 1) // one element
+		o += 10
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				o += 4
+				if len(x.Records) > 16382 {
+					break
+				}
+				if x.Records == nil {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				o += 4
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+			}
+		}
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 3, 4, 5, 6, 7, 8:
+		end := len(dst) + 292
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[292]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 0<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPutID((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		stored = o
+		binary.BigEndian.PutUint16(v[o+0:o+2], 0xffff) // TransactionalID is null
+		binary.BigEndian.PutUint16(v[o+2:o+4], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.TimeoutMs))
+		binary.BigEndian.PutUint32(v[o+8:o+12], 1) // one element
+		o += 12
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				o += 4
+				if len(x.Records) > 16382 {
+					break
+				}
+				if x.Records == nil {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				o += 4
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+			}
+		}
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
 	case 9, 10, 11, 12:
 		end := len(dst) + 283
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(dst)) {
@@ -1271,6 +1487,337 @@ func (*fetchRequest) MessageName() string { return "FetchRequest" }
 // spare capacity of dst.
 func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 	switch version {
+	case 0, 1, 2:
+		end := len(dst) + 164
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[164]byte)(dst[len(dst):end:end]), 0
+		if x.Session != 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:o+16], 1) // one element
+		o += 16
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+				o += 16
+			}
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	case 3:
+		end := len(dst) + 168
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[168]byte)(dst[len(dst):end:end]), 0
+		if x.Session != 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+		binary.BigEndian.PutUint32(v[o+16:o+20], 1) // one element
+		o += 20
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+				o += 16
+			}
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	case 4:
+		end := len(dst) + 169
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[169]byte)(dst[len(dst):end:end]), 0
+		if x.Session != 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+		v[o+16] = 0                                 // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:o+21], 1) // one element
+		o += 21
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+				o += 16
+			}
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	case 5, 6:
+		end := len(dst) + 177
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[177]byte)(dst[len(dst):end:end]), 0
+		if x.Session != 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+		v[o+16] = 0                                 // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:o+21], 1) // one element
+		o += 21
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+12:o+20], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+20:o+24], uint32(x.MaxBytes))
+				o += 24
+			}
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	case 7, 8:
+		end := len(dst) + 189
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[189]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+		v[o+16] = 0 // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:o+21], uint32(x.Session))
+		binary.BigEndian.PutUint32(v[o+21:o+25], uint32(x.Epoch))
+		binary.BigEndian.PutUint32(v[o+25:o+29], 1) // one element
+		o += 29
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+12:o+20], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+20:o+24], uint32(x.MaxBytes))
+				o += 24
+			}
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ForgottenTopicsData is empty
+		o += 4
+		b = b[:len(b)+o]
+		return b, nil
+	case 9, 10:
+		end := len(dst) + 193
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[193]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+		v[o+16] = 0 // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:o+21], uint32(x.Session))
+		binary.BigEndian.PutUint32(v[o+21:o+25], uint32(x.Epoch))
+		binary.BigEndian.PutUint32(v[o+25:o+29], 1) // one element
+		o += 29
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Epoch))
+				binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+16:o+24], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+24:o+28], uint32(x.MaxBytes))
+				o += 28
+			}
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ForgottenTopicsData is empty
+		o += 4
+		b = b[:len(b)+o]
+		return b, nil
+	case 11:
+		end := len(dst) + 321
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[321]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+		v[o+16] = 0 // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:o+21], uint32(x.Session))
+		binary.BigEndian.PutUint32(v[o+21:o+25], uint32(x.Epoch))
+		binary.BigEndian.PutUint32(v[o+25:o+29], 1) // one element
+		o += 29
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Epoch))
+				binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+16:o+24], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+24:o+28], uint32(x.MaxBytes))
+				o += 28
+			}
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ForgottenTopicsData is empty
+		o += 4
+		{
+			s := []byte(x.Rack)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		b = b[:len(b)+o]
+		return b, nil
 	case 12:
 		end := len(dst) + 317
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
@@ -1479,6 +2026,442 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
+	case 0, 1, 2:
+		end := len(dst) + 304
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[304]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 1<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPutID((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		stored = o
+		if x.Session != 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:o+16], 1) // one element
+		o += 16
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+				o += 16
+			}
+		}
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 3:
+		end := len(dst) + 308
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[308]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 1<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPutID((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		stored = o
+		if x.Session != 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+		binary.BigEndian.PutUint32(v[o+16:o+20], 1) // one element
+		o += 20
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+				o += 16
+			}
+		}
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 4:
+		end := len(dst) + 309
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[309]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 1<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPutID((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		stored = o
+		if x.Session != 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+		v[o+16] = 0                                 // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:o+21], 1) // one element
+		o += 21
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+				o += 16
+			}
+		}
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 5, 6:
+		end := len(dst) + 317
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[317]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 1<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPutID((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		stored = o
+		if x.Session != 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+		v[o+16] = 0                                 // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:o+21], 1) // one element
+		o += 21
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+12:o+20], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+20:o+24], uint32(x.MaxBytes))
+				o += 24
+			}
+		}
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 7, 8:
+		end := len(dst) + 329
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[329]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 1<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPutID((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+		v[o+16] = 0 // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:o+21], uint32(x.Session))
+		binary.BigEndian.PutUint32(v[o+21:o+25], uint32(x.Epoch))
+		binary.BigEndian.PutUint32(v[o+25:o+29], 1) // one element
+		o += 29
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+12:o+20], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+20:o+24], uint32(x.MaxBytes))
+				o += 24
+			}
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ForgottenTopicsData is empty
+		o += 4
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 9, 10:
+		end := len(dst) + 333
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[333]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 1<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPutID((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+		v[o+16] = 0 // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:o+21], uint32(x.Session))
+		binary.BigEndian.PutUint32(v[o+21:o+25], uint32(x.Epoch))
+		binary.BigEndian.PutUint32(v[o+25:o+29], 1) // one element
+		o += 29
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Epoch))
+				binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+16:o+24], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+24:o+28], uint32(x.MaxBytes))
+				o += 28
+			}
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ForgottenTopicsData is empty
+		o += 4
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 11:
+		end := len(dst) + 461
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[461]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 1<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPutID((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+		v[o+16] = 0 // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:o+21], uint32(x.Session))
+		binary.BigEndian.PutUint32(v[o+21:o+25], uint32(x.Epoch))
+		binary.BigEndian.PutUint32(v[o+25:o+29], 1) // one element
+		o += 29
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Epoch))
+				binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+16:o+24], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+24:o+28], uint32(x.MaxBytes))
+				o += 28
+			}
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ForgottenTopicsData is empty
+		o += 4
+		{
+			s := []byte(x.Rack)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
 	case 12:
 		end := len(dst) + 458
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(dst)) {
@@ -1867,6 +2850,68 @@ func (*heartbeatRequest) MessageName() string { return "HeartbeatRequest" }
 // spare capacity of dst.
 func (x *heartbeatRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 	switch version {
+	case 0, 1, 2:
+		end := len(dst) + 260
+		if x == nil || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[260]byte)(dst[len(dst):end:end]), 0
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Generation))
+		o += 4
+		{
+			s := []byte(x.Member)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	case 3:
+		end := len(dst) + 262
+		if x == nil || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[262]byte)(dst[len(dst):end:end]), 0
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Generation))
+		o += 4
+		{
+			s := []byte(x.Member)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint16(v[o+0:o+2], 0xffff) // GroupInstanceID is null
+		o += 2
+		b = b[:len(b)+o]
+		return b, nil
 	case 4:
 		end := len(dst) + 260
 		if x == nil || uint(end) > uint(cap(dst)) {
@@ -1921,6 +2966,98 @@ func (x *heartbeatRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 func (x *heartbeatRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
+	case 0, 1, 2:
+		end := len(dst) + 400
+		if x == nil || h.Key != fastcodec.Heartbeat || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[400]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 12<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPutID((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		stored = o
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Generation))
+		o += 4
+		{
+			s := []byte(x.Member)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 3:
+		end := len(dst) + 402
+		if x == nil || h.Key != fastcodec.Heartbeat || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[402]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 12<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPutID((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		stored = o
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Generation))
+		o += 4
+		{
+			s := []byte(x.Member)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint16(v[o+0:o+2], 0xffff) // GroupInstanceID is null
+		o += 2
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
 	case 4:
 		end := len(dst) + 401
 		if x == nil || h.Key != fastcodec.Heartbeat || kwTagged(h) || uint(end) > uint(cap(dst)) {

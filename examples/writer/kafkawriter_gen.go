@@ -956,6 +956,303 @@ func (*Commit) MessageName() string { return "OffsetCommitRequest" }
 // spare capacity of dst.
 func (x *Commit) AppendTo(dst []byte, version int16) ([]byte, error) {
 	switch version {
+	case 0:
+		end := len(dst) + 278
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[278]byte)(dst[len(dst):end:end]), 0
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		o += 4
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
+				binary.BigEndian.PutUint16(v[o+12:o+14], 0) // CommittedMetadata is empty
+				o += 14
+			}
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	case 1:
+		end := len(dst) + 292
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[292]byte)(dst[len(dst):end:end]), 0
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // GenerationIDOrMemberEpoch
+		binary.BigEndian.PutUint16(v[o+4:o+6], 0)          // MemberID is empty
+		binary.BigEndian.PutUint32(v[o+6:o+10], 1)         // one element
+		o += 10
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
+				binary.BigEndian.PutUint64(v[o+12:o+20], 0xffffffffffffffff) // CommitTimestamp
+				binary.BigEndian.PutUint16(v[o+20:o+22], 0)                  // CommittedMetadata is empty
+				o += 22
+			}
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	case 2, 3, 4:
+		end := len(dst) + 292
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[292]byte)(dst[len(dst):end:end]), 0
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff)          // GenerationIDOrMemberEpoch
+		binary.BigEndian.PutUint16(v[o+4:o+6], 0)                   // MemberID is empty
+		binary.BigEndian.PutUint64(v[o+6:o+14], 0xffffffffffffffff) // RetentionTimeMs
+		binary.BigEndian.PutUint32(v[o+14:o+18], 1)                 // one element
+		o += 18
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
+				binary.BigEndian.PutUint16(v[o+12:o+14], 0) // CommittedMetadata is empty
+				o += 14
+			}
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	case 5:
+		end := len(dst) + 284
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[284]byte)(dst[len(dst):end:end]), 0
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // GenerationIDOrMemberEpoch
+		binary.BigEndian.PutUint16(v[o+4:o+6], 0)          // MemberID is empty
+		binary.BigEndian.PutUint32(v[o+6:o+10], 1)         // one element
+		o += 10
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
+				binary.BigEndian.PutUint16(v[o+12:o+14], 0) // CommittedMetadata is empty
+				o += 14
+			}
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	case 6:
+		end := len(dst) + 288
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[288]byte)(dst[len(dst):end:end]), 0
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // GenerationIDOrMemberEpoch
+		binary.BigEndian.PutUint16(v[o+4:o+6], 0)          // MemberID is empty
+		binary.BigEndian.PutUint32(v[o+6:o+10], 1)         // one element
+		o += 10
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
+				binary.BigEndian.PutUint32(v[o+12:o+16], 0xffffffff) // CommittedLeaderEpoch
+				binary.BigEndian.PutUint16(v[o+16:o+18], 0)          // CommittedMetadata is empty
+				o += 18
+			}
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	case 7:
+		end := len(dst) + 290
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[290]byte)(dst[len(dst):end:end]), 0
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // GenerationIDOrMemberEpoch
+		binary.BigEndian.PutUint16(v[o+4:o+6], 0)          // MemberID is empty
+		binary.BigEndian.PutUint16(v[o+6:o+8], 0xffff)     // GroupInstanceID is null
+		binary.BigEndian.PutUint32(v[o+8:o+12], 1)         // one element
+		o += 12
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
+				binary.BigEndian.PutUint32(v[o+12:o+16], 0xffffffff) // CommittedLeaderEpoch
+				binary.BigEndian.PutUint16(v[o+16:o+18], 0)          // CommittedMetadata is empty
+				o += 18
+			}
+		}
+		b = b[:len(b)+o]
+		return b, nil
 	case 8, 9:
 		end := len(dst) + 282
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
@@ -1090,6 +1387,393 @@ func (x *Commit) AppendTo(dst []byte, version int16) ([]byte, error) {
 func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
+	case 0:
+		end := len(dst) + 418
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[418]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 8<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPutID((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		stored = o
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		o += 4
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
+				binary.BigEndian.PutUint16(v[o+12:o+14], 0) // CommittedMetadata is empty
+				o += 14
+			}
+		}
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 1:
+		end := len(dst) + 432
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[432]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 8<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPutID((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		stored = o
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // GenerationIDOrMemberEpoch
+		binary.BigEndian.PutUint16(v[o+4:o+6], 0)          // MemberID is empty
+		binary.BigEndian.PutUint32(v[o+6:o+10], 1)         // one element
+		o += 10
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
+				binary.BigEndian.PutUint64(v[o+12:o+20], 0xffffffffffffffff) // CommitTimestamp
+				binary.BigEndian.PutUint16(v[o+20:o+22], 0)                  // CommittedMetadata is empty
+				o += 22
+			}
+		}
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 2, 3, 4:
+		end := len(dst) + 432
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[432]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 8<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPutID((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		stored = o
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff)          // GenerationIDOrMemberEpoch
+		binary.BigEndian.PutUint16(v[o+4:o+6], 0)                   // MemberID is empty
+		binary.BigEndian.PutUint64(v[o+6:o+14], 0xffffffffffffffff) // RetentionTimeMs
+		binary.BigEndian.PutUint32(v[o+14:o+18], 1)                 // one element
+		o += 18
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
+				binary.BigEndian.PutUint16(v[o+12:o+14], 0) // CommittedMetadata is empty
+				o += 14
+			}
+		}
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 5:
+		end := len(dst) + 424
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[424]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 8<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPutID((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		stored = o
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // GenerationIDOrMemberEpoch
+		binary.BigEndian.PutUint16(v[o+4:o+6], 0)          // MemberID is empty
+		binary.BigEndian.PutUint32(v[o+6:o+10], 1)         // one element
+		o += 10
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
+				binary.BigEndian.PutUint16(v[o+12:o+14], 0) // CommittedMetadata is empty
+				o += 14
+			}
+		}
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 6:
+		end := len(dst) + 428
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[428]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 8<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPutID((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		stored = o
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // GenerationIDOrMemberEpoch
+		binary.BigEndian.PutUint16(v[o+4:o+6], 0)          // MemberID is empty
+		binary.BigEndian.PutUint32(v[o+6:o+10], 1)         // one element
+		o += 10
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
+				binary.BigEndian.PutUint32(v[o+12:o+16], 0xffffffff) // CommittedLeaderEpoch
+				binary.BigEndian.PutUint16(v[o+16:o+18], 0)          // CommittedMetadata is empty
+				o += 18
+			}
+		}
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 7:
+		end := len(dst) + 430
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[430]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 8<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPutID((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		stored = o
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // GenerationIDOrMemberEpoch
+		binary.BigEndian.PutUint16(v[o+4:o+6], 0)          // MemberID is empty
+		binary.BigEndian.PutUint16(v[o+6:o+8], 0xffff)     // GroupInstanceID is null
+		binary.BigEndian.PutUint32(v[o+8:o+12], 1)         // one element
+		o += 12
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
+				binary.BigEndian.PutUint32(v[o+12:o+16], 0xffffffff) // CommittedLeaderEpoch
+				binary.BigEndian.PutUint16(v[o+16:o+18], 0)          // CommittedMetadata is empty
+				o += 18
+			}
+		}
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
 	case 8, 9:
 		end := len(dst) + 423
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(dst)) {

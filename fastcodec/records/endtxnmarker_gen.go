@@ -3,6 +3,8 @@
 package records
 
 import (
+	"math"
+
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
@@ -18,7 +20,8 @@ type EndTxnMarker struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *EndTxnMarker) Parse(body []byte, version int16) error {
-	if version != 0 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version != 0 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("EndTxnMarker", body, version, 0, 0); err != nil {
 			return err
 		}

@@ -4,6 +4,7 @@ package records
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -24,7 +25,8 @@ type LeaderChangeMessage struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *LeaderChangeMessage) Parse(body []byte, version int16) error {
-	if version < 0 || version > 1 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 1 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("LeaderChangeMessage", body, version, 0, 1); err != nil {
 			return err
 		}
@@ -156,7 +158,7 @@ func parseLeaderChangeMessageFlexible(m *view.Core, s *[5]uint32) int {
 		return m.FailFixed(off, "Version:2 LeaderId:4", -1)
 	}
 	off += 6
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*(size1+1) < len(b)-off {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*(size1+1) < len(b)-off {
 		count, base = int(b[off])-1, uint32(off+1)
 		tags, last := byte(0), b[:off+1+count*(size1+1)]
 		for off += 1 + size1; off < len(last); off += size1 + 1 {
@@ -167,14 +169,14 @@ func parseLeaderChangeMessageFlexible(m *view.Core, s *[5]uint32) int {
 				return -1
 			}
 		}
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Strided(off, size1, fault.CompactCount, "VoterId:4 VoterDirectoryId:16@1+", "Voters", -1); off < 0 {
 		return -1
 	}
 	m.Cost += int64(count) * max(44, view.LeastCost)
 	s[0], s[1] = uint32(count), base
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*(size1+1) < len(b)-off {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*(size1+1) < len(b)-off {
 		count, base = int(b[off])-1, uint32(off+1)
 		tags, last := byte(0), b[:off+1+count*(size1+1)]
 		for off += 1 + size1; off < len(last); off += size1 + 1 {
@@ -185,7 +187,7 @@ func parseLeaderChangeMessageFlexible(m *view.Core, s *[5]uint32) int {
 				return -1
 			}
 		}
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Strided(off, size1, fault.CompactCount, "VoterId:4 VoterDirectoryId:16@1+", "GrantingVoters", -1); off < 0 {
 		return -1

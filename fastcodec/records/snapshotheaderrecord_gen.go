@@ -3,6 +3,8 @@
 package records
 
 import (
+	"math"
+
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
@@ -19,7 +21,8 @@ type SnapshotHeaderRecord struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *SnapshotHeaderRecord) Parse(body []byte, version int16) error {
-	if version != 0 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version != 0 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("SnapshotHeaderRecord", body, version, 0, 0); err != nil {
 			return err
 		}

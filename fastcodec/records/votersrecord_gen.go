@@ -4,6 +4,7 @@ package records
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -22,7 +23,8 @@ type VotersRecord struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *VotersRecord) Parse(body []byte, version int16) error {
-	if version != 0 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version != 0 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("VotersRecord", body, version, 0, 0); err != nil {
 			return err
 		}
@@ -115,14 +117,14 @@ func (l VotersRecordVoters) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l VotersRecordVoters) At(i int) VotersRecordVoter {
-	return VotersRecordVoter{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return VotersRecordVoter{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}
 }
 
 // All iterates over the elements.
 func (l VotersRecordVoters) All() iter.Seq[VotersRecordVoter] {
 	return func(yield func(VotersRecordVoter) bool) {
 		for i := range int(l.l.N) {
-			if !yield(VotersRecordVoter{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(VotersRecordVoter{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}) {
 				return
 			}
 		}
@@ -166,14 +168,14 @@ func (l VotersRecordEndpoints) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l VotersRecordEndpoints) At(i int) VotersRecordEndpoint {
-	return VotersRecordEndpoint{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return VotersRecordEndpoint{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}
 }
 
 // All iterates over the elements.
 func (l VotersRecordEndpoints) All() iter.Seq[VotersRecordEndpoint] {
 	return func(yield func(VotersRecordEndpoint) bool) {
 		for i := range int(l.l.N) {
-			if !yield(VotersRecordEndpoint{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(VotersRecordEndpoint{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}) {
 				return
 			}
 		}
@@ -206,11 +208,11 @@ func parseVotersRecordFlexible(m *view.Core, s *[3]uint32) int {
 		return m.FailFixed(off, "Version:2", -1)
 	}
 	off += 2
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*27 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*27 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 27, fault.CompactCount, "Voters", -1); off < 0 {
 		return -1
@@ -228,17 +230,17 @@ func parseVotersRecordFlexible(m *view.Core, s *[3]uint32) int {
 func parseVotersRecordVoterFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[5]uint32)(m.Index[at:])
+		s := (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		s[0] = uint32(off)
 		if off > len(b)-20 {
 			return m.FailFixed(off, "VoterId:4 VoterDirectoryId:16", i)
 		}
 		off += 20
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*5 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*5 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 5, fault.CompactCount, "Endpoints", i); off < 0 {
 			return -1
@@ -248,7 +250,7 @@ func parseVotersRecordVoterFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseVotersRecordEndpointFlexible(m, off, count, base); off < 0 {
 				return m.In("Endpoints", i)
 			}
-			s = (*[5]uint32)(m.Index[at:])
+			s = (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		}
 		s[1], s[2] = uint32(count), base
 		s[3] = uint32(off)
@@ -256,7 +258,7 @@ func parseVotersRecordVoterFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		s[4] = uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -269,14 +271,14 @@ func parseVotersRecordVoterFlexible(m *view.Core, off, n int, at uint32) int {
 func parseVotersRecordEndpointFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "Name", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[2], off = uint32(off+1), off+int(b[off])
 			s[3] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactString, "Host", i); off < 0 {
@@ -286,7 +288,7 @@ func parseVotersRecordEndpointFlexible(m *view.Core, off, n int, at uint32) int 
 			return m.FailFixed(off, "Port:2", i)
 		}
 		off += 2
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1

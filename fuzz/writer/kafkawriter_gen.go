@@ -882,6 +882,418 @@ func (*Fetched) MessageName() string { return "FetchResponse" }
 // spare capacity of dst.
 func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 	switch version {
+	case 0:
+		end := len(dst) + 154
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[154]byte)(dst[len(dst):end:end]), 0
+		if (x.Result.Code != 0) && !(func() bool {
+			for i := range x.Topics {
+				if x := &x.Topics[i]; !(x == nil) && (func() bool {
+					for i := range x.Partitions {
+						if x := x.Partitions[i]; !(x == nil || x.Result == nil) && (x.Result.Code != 0) {
+							return true
+						}
+					}
+					return false
+				}()) {
+					return true
+				}
+			}
+			return false
+		}()) {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		o += 4
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := x.Partitions[0]
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				o += 14
+				if len(x.Records) > 16382 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				o += 4
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+			}
+		}
+		return b, nil
+	case 1, 2, 3:
+		end := len(dst) + 158
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[158]byte)(dst[len(dst):end:end]), 0
+		if (x.Result.Code != 0) && !(func() bool {
+			for i := range x.Topics {
+				if x := &x.Topics[i]; !(x == nil) && (func() bool {
+					for i := range x.Partitions {
+						if x := x.Partitions[i]; !(x == nil || x.Result == nil) && (x.Result.Code != 0) {
+							return true
+						}
+					}
+					return false
+				}()) {
+					return true
+				}
+			}
+			return false
+		}()) {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:o+8], 1) // one element
+		o += 8
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := x.Partitions[0]
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				o += 14
+				if len(x.Records) > 16382 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				o += 4
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+			}
+		}
+		return b, nil
+	case 4:
+		end := len(dst) + 186
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[186]byte)(dst[len(dst):end:end]), 0
+		if (x.Result.Code != 0) && !(func() bool {
+			for i := range x.Topics {
+				if x := &x.Topics[i]; !(x == nil) && (func() bool {
+					for i := range x.Partitions {
+						if x := x.Partitions[i]; !(x == nil || x.Result == nil) && (x.Result.Code != 0) {
+							return true
+						}
+					}
+					return false
+				}()) {
+					return true
+				}
+			}
+			return false
+		}()) {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:o+8], 1) // one element
+		o += 8
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := x.Partitions[0]
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
+				binary.BigEndian.PutUint32(v[o+22:o+26], 1) // one element
+				o += 26
+				{
+					x := x.Aborted[0]
+					_ = x
+					binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.First))
+					o += 16
+				}
+				if len(x.Records) > 16382 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				o += 4
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+			}
+		}
+		return b, nil
+	case 5, 6:
+		end := len(dst) + 194
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[194]byte)(dst[len(dst):end:end]), 0
+		if (x.Result.Code != 0) && !(func() bool {
+			for i := range x.Topics {
+				if x := &x.Topics[i]; !(x == nil) && (func() bool {
+					for i := range x.Partitions {
+						if x := x.Partitions[i]; !(x == nil || x.Result == nil) && (x.Result.Code != 0) {
+							return true
+						}
+					}
+					return false
+				}()) {
+					return true
+				}
+			}
+			return false
+		}()) {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:o+8], 1) // one element
+		o += 8
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := x.Partitions[0]
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:o+30], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+30:o+34], 1)                  // one element
+				o += 34
+				{
+					x := x.Aborted[0]
+					_ = x
+					binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.First))
+					o += 16
+				}
+				if len(x.Records) > 16382 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				o += 4
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+			}
+		}
+		return b, nil
+	case 7, 8, 9, 10:
+		end := len(dst) + 200
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[200]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 0)  // SessionID
+		binary.BigEndian.PutUint32(v[o+10:o+14], 1) // one element
+		o += 14
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := x.Partitions[0]
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:o+30], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+30:o+34], 1)                  // one element
+				o += 34
+				{
+					x := x.Aborted[0]
+					_ = x
+					binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.First))
+					o += 16
+				}
+				if len(x.Records) > 16382 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				o += 4
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+			}
+		}
+		return b, nil
+	case 11:
+		end := len(dst) + 204
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[204]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 0)  // SessionID
+		binary.BigEndian.PutUint32(v[o+10:o+14], 1) // one element
+		o += 14
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := x.Partitions[0]
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:o+30], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+30:o+34], 1)                  // one element
+				o += 34
+				{
+					x := x.Aborted[0]
+					_ = x
+					binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.First))
+					o += 16
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // PreferredReadReplica
+				o += 4
+				if len(x.Records) > 16382 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				o += 4
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+			}
+		}
+		return b, nil
 	case 12:
 		end := len(dst) + 193
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(dst)) {
@@ -1103,6 +1515,442 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
+	case 0:
+		end := len(dst) + 162
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[162]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		if (x.Result.Code != 0) && !(func() bool {
+			for i := range x.Topics {
+				if x := &x.Topics[i]; !(x == nil) && (func() bool {
+					for i := range x.Partitions {
+						if x := x.Partitions[i]; !(x == nil || x.Result == nil) && (x.Result.Code != 0) {
+							return true
+						}
+					}
+					return false
+				}()) {
+					return true
+				}
+			}
+			return false
+		}()) {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		o += 4
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := x.Partitions[0]
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				o += 14
+				if len(x.Records) > 16382 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				o += 4
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+			}
+		}
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 1, 2, 3:
+		end := len(dst) + 166
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[166]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		if (x.Result.Code != 0) && !(func() bool {
+			for i := range x.Topics {
+				if x := &x.Topics[i]; !(x == nil) && (func() bool {
+					for i := range x.Partitions {
+						if x := x.Partitions[i]; !(x == nil || x.Result == nil) && (x.Result.Code != 0) {
+							return true
+						}
+					}
+					return false
+				}()) {
+					return true
+				}
+			}
+			return false
+		}()) {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:o+8], 1) // one element
+		o += 8
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := x.Partitions[0]
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				o += 14
+				if len(x.Records) > 16382 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				o += 4
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+			}
+		}
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 4:
+		end := len(dst) + 194
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[194]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		if (x.Result.Code != 0) && !(func() bool {
+			for i := range x.Topics {
+				if x := &x.Topics[i]; !(x == nil) && (func() bool {
+					for i := range x.Partitions {
+						if x := x.Partitions[i]; !(x == nil || x.Result == nil) && (x.Result.Code != 0) {
+							return true
+						}
+					}
+					return false
+				}()) {
+					return true
+				}
+			}
+			return false
+		}()) {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:o+8], 1) // one element
+		o += 8
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := x.Partitions[0]
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
+				binary.BigEndian.PutUint32(v[o+22:o+26], 1) // one element
+				o += 26
+				{
+					x := x.Aborted[0]
+					_ = x
+					binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.First))
+					o += 16
+				}
+				if len(x.Records) > 16382 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				o += 4
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+			}
+		}
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 5, 6:
+		end := len(dst) + 202
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[202]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		if (x.Result.Code != 0) && !(func() bool {
+			for i := range x.Topics {
+				if x := &x.Topics[i]; !(x == nil) && (func() bool {
+					for i := range x.Partitions {
+						if x := x.Partitions[i]; !(x == nil || x.Result == nil) && (x.Result.Code != 0) {
+							return true
+						}
+					}
+					return false
+				}()) {
+					return true
+				}
+			}
+			return false
+		}()) {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:o+8], 1) // one element
+		o += 8
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := x.Partitions[0]
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:o+30], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+30:o+34], 1)                  // one element
+				o += 34
+				{
+					x := x.Aborted[0]
+					_ = x
+					binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.First))
+					o += 16
+				}
+				if len(x.Records) > 16382 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				o += 4
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+			}
+		}
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 7, 8, 9, 10:
+		end := len(dst) + 208
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[208]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 0)  // SessionID
+		binary.BigEndian.PutUint32(v[o+10:o+14], 1) // one element
+		o += 14
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := x.Partitions[0]
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:o+30], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+30:o+34], 1)                  // one element
+				o += 34
+				{
+					x := x.Aborted[0]
+					_ = x
+					binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.First))
+					o += 16
+				}
+				if len(x.Records) > 16382 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				o += 4
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+			}
+		}
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 11:
+		end := len(dst) + 212
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[212]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 0)  // SessionID
+		binary.BigEndian.PutUint32(v[o+10:o+14], 1) // one element
+		o += 14
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := x.Partitions[0]
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:o+30], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+30:o+34], 1)                  // one element
+				o += 34
+				{
+					x := x.Aborted[0]
+					_ = x
+					binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.First))
+					o += 16
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // PreferredReadReplica
+				o += 4
+				if len(x.Records) > 16382 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				o += 4
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+			}
+		}
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
 	case 12:
 		end := len(dst) + 202
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
@@ -2036,6 +2884,224 @@ func (*Joined) MessageName() string { return "JoinGroupResponse" }
 // spare capacity of dst.
 func (x *Joined) AppendTo(dst []byte, version int16) ([]byte, error) {
 	switch version {
+	case 0, 1:
+		end := len(dst) + 528
+		if x == nil || len(x.Members) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[528]byte)(dst[len(dst):end:end]), 0
+		if x.Skip != false {
+			break
+		}
+		binary.BigEndian.PutUint16(v[o+0:o+2], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+2:o+6], 0xffffffff) // GenerationID
+		o += 6
+		if x.Protocol == nil {
+			binary.BigEndian.PutUint16(v[o+0:o+2], 0) // ProtocolName is empty
+			o += 2
+		} else {
+			{
+				s := []byte(*x.Protocol)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		binary.BigEndian.PutUint16(v[o+0:o+2], 0) // Leader is empty
+		o += 2
+		{
+			s := []byte(x.ID)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		o += 4
+		{
+			x := &x.Members[0]
+			_ = x
+			{
+				s := x.ID
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.Metadata)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(s)))
+				o += 4
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	case 2, 3, 4:
+		end := len(dst) + 532
+		if x == nil || len(x.Members) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[532]byte)(dst[len(dst):end:end]), 0
+		if x.Skip != false {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 0xffffffff) // GenerationID
+		o += 10
+		if x.Protocol == nil {
+			binary.BigEndian.PutUint16(v[o+0:o+2], 0) // ProtocolName is empty
+			o += 2
+		} else {
+			{
+				s := []byte(*x.Protocol)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		binary.BigEndian.PutUint16(v[o+0:o+2], 0) // Leader is empty
+		o += 2
+		{
+			s := []byte(x.ID)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		o += 4
+		{
+			x := &x.Members[0]
+			_ = x
+			{
+				s := x.ID
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.Metadata)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(s)))
+				o += 4
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	case 5:
+		end := len(dst) + 662
+		if x == nil || len(x.Members) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[662]byte)(dst[len(dst):end:end]), 0
+		if x.Skip != false {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 0xffffffff) // GenerationID
+		o += 10
+		if x.Protocol == nil {
+			binary.BigEndian.PutUint16(v[o+0:o+2], 0) // ProtocolName is empty
+			o += 2
+		} else {
+			{
+				s := []byte(*x.Protocol)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		binary.BigEndian.PutUint16(v[o+0:o+2], 0) // Leader is empty
+		o += 2
+		{
+			s := []byte(x.ID)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		o += 4
+		{
+			x := &x.Members[0]
+			_ = x
+			{
+				s := x.ID
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			if x.Instance == nil {
+				binary.BigEndian.PutUint16(v[o+0:o+2], 0xffff) // GroupInstanceID is null
+				o += 2
+			} else {
+				{
+					s := x.Instance
+					if len(s) > 126 {
+						break
+					}
+					binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+					o += 2
+					kwPut((*[126]byte)(v[o:]), s)
+					o += len(s)
+				}
+			}
+			{
+				s := []byte(x.Metadata)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(s)))
+				o += 4
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		b = b[:len(b)+o]
+		return b, nil
 	case 6:
 		end := len(dst) + 651
 		if x == nil || len(x.Members) != 1 || uint(end) > uint(cap(dst)) {
@@ -2342,6 +3408,236 @@ func (x *Joined) AppendTo(dst []byte, version int16) ([]byte, error) {
 func (x *Joined) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
+	case 0, 1:
+		end := len(dst) + 536
+		if x == nil || len(x.Members) != 1 || h.Key != fastcodec.JoinGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[536]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		if x.Skip != false {
+			break
+		}
+		binary.BigEndian.PutUint16(v[o+0:o+2], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+2:o+6], 0xffffffff) // GenerationID
+		o += 6
+		if x.Protocol == nil {
+			binary.BigEndian.PutUint16(v[o+0:o+2], 0) // ProtocolName is empty
+			o += 2
+		} else {
+			{
+				s := []byte(*x.Protocol)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		binary.BigEndian.PutUint16(v[o+0:o+2], 0) // Leader is empty
+		o += 2
+		{
+			s := []byte(x.ID)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		o += 4
+		{
+			x := &x.Members[0]
+			_ = x
+			{
+				s := x.ID
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.Metadata)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(s)))
+				o += 4
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 2, 3, 4:
+		end := len(dst) + 540
+		if x == nil || len(x.Members) != 1 || h.Key != fastcodec.JoinGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[540]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		if x.Skip != false {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 0xffffffff) // GenerationID
+		o += 10
+		if x.Protocol == nil {
+			binary.BigEndian.PutUint16(v[o+0:o+2], 0) // ProtocolName is empty
+			o += 2
+		} else {
+			{
+				s := []byte(*x.Protocol)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		binary.BigEndian.PutUint16(v[o+0:o+2], 0) // Leader is empty
+		o += 2
+		{
+			s := []byte(x.ID)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		o += 4
+		{
+			x := &x.Members[0]
+			_ = x
+			{
+				s := x.ID
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.Metadata)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(s)))
+				o += 4
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 5:
+		end := len(dst) + 670
+		if x == nil || len(x.Members) != 1 || h.Key != fastcodec.JoinGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[670]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		if x.Skip != false {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 0xffffffff) // GenerationID
+		o += 10
+		if x.Protocol == nil {
+			binary.BigEndian.PutUint16(v[o+0:o+2], 0) // ProtocolName is empty
+			o += 2
+		} else {
+			{
+				s := []byte(*x.Protocol)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		binary.BigEndian.PutUint16(v[o+0:o+2], 0) // Leader is empty
+		o += 2
+		{
+			s := []byte(x.ID)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		o += 4
+		{
+			x := &x.Members[0]
+			_ = x
+			{
+				s := x.ID
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			if x.Instance == nil {
+				binary.BigEndian.PutUint16(v[o+0:o+2], 0xffff) // GroupInstanceID is null
+				o += 2
+			} else {
+				{
+					s := x.Instance
+					if len(s) > 126 {
+						break
+					}
+					binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+					o += 2
+					kwPut((*[126]byte)(v[o:]), s)
+					o += len(s)
+				}
+			}
+			{
+				s := []byte(x.Metadata)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(s)))
+				o += 4
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
 	case 6:
 		end := len(dst) + 660
 		if x == nil || len(x.Members) != 1 || h.Key != fastcodec.JoinGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
@@ -3534,6 +4830,210 @@ func (*Fetching) MessageName() string { return "FetchRequest" }
 // it returns dst as it was, and an error that names the field. No slice in x may lie in the
 // spare capacity of dst.
 func (x *Fetching) AppendTo(dst []byte, version int16) ([]byte, error) {
+	switch version {
+	case 0, 1, 2:
+		end := len(dst) + 164
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[164]byte)(dst[len(dst):end:end]), 0
+		if x.Replica != nil && (x.Replica.ID != -1) {
+			break
+		}
+		if x.Session != 0 {
+			break
+		}
+		if len(x.Forgotten) > 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Wait))
+		binary.BigEndian.PutUint32(v[o+8:o+12], 0)  // MinBytes
+		binary.BigEndian.PutUint32(v[o+12:o+16], 1) // one element
+		o += 16
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
+				binary.BigEndian.PutUint32(v[o+12:o+16], 1048576) // PartitionMaxBytes
+				o += 16
+			}
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	case 3:
+		end := len(dst) + 168
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[168]byte)(dst[len(dst):end:end]), 0
+		if x.Replica != nil && (x.Replica.ID != -1) {
+			break
+		}
+		if x.Session != 0 {
+			break
+		}
+		if len(x.Forgotten) > 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Wait))
+		binary.BigEndian.PutUint32(v[o+8:o+12], 0)           // MinBytes
+		binary.BigEndian.PutUint32(v[o+12:o+16], 2147483647) // MaxBytes
+		binary.BigEndian.PutUint32(v[o+16:o+20], 1)          // one element
+		o += 20
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
+				binary.BigEndian.PutUint32(v[o+12:o+16], 1048576) // PartitionMaxBytes
+				o += 16
+			}
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	case 4:
+		end := len(dst) + 169
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[169]byte)(dst[len(dst):end:end]), 0
+		if x.Replica != nil && (x.Replica.ID != -1) {
+			break
+		}
+		if x.Session != 0 {
+			break
+		}
+		if len(x.Forgotten) > 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Wait))
+		binary.BigEndian.PutUint32(v[o+8:o+12], 0)           // MinBytes
+		binary.BigEndian.PutUint32(v[o+12:o+16], 2147483647) // MaxBytes
+		v[o+16] = 0                                          // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:o+21], 1)          // one element
+		o += 21
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
+				binary.BigEndian.PutUint32(v[o+12:o+16], 1048576) // PartitionMaxBytes
+				o += 16
+			}
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	case 5, 6:
+		end := len(dst) + 177
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[177]byte)(dst[len(dst):end:end]), 0
+		if x.Replica != nil && (x.Replica.ID != -1) {
+			break
+		}
+		if x.Session != 0 {
+			break
+		}
+		if len(x.Forgotten) > 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Wait))
+		binary.BigEndian.PutUint32(v[o+8:o+12], 0)           // MinBytes
+		binary.BigEndian.PutUint32(v[o+12:o+16], 2147483647) // MaxBytes
+		v[o+16] = 0                                          // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:o+21], 1)          // one element
+		o += 21
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
+				binary.BigEndian.PutUint64(v[o+12:o+20], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+20:o+24], 1048576)            // PartitionMaxBytes
+				o += 24
+			}
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	}
 	var b []byte // stays nil if a field can't be written
 	switch version {
 	case 0, 1, 2:
@@ -3571,6 +5071,270 @@ func (x *Fetching) AppendTo(dst []byte, version int16) ([]byte, error) {
 // A local x stays on the stack.
 func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
 	stored := 0 // the header is written only once, since its fields may lie in dst
+	switch h.Version {
+	case 0, 1, 2:
+		end := len(dst) + 304
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[304]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 1<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPutID((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		stored = o
+		if x.Replica != nil && (x.Replica.ID != -1) {
+			break
+		}
+		if x.Session != 0 {
+			break
+		}
+		if len(x.Forgotten) > 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Wait))
+		binary.BigEndian.PutUint32(v[o+8:o+12], 0)  // MinBytes
+		binary.BigEndian.PutUint32(v[o+12:o+16], 1) // one element
+		o += 16
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
+				binary.BigEndian.PutUint32(v[o+12:o+16], 1048576) // PartitionMaxBytes
+				o += 16
+			}
+		}
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 3:
+		end := len(dst) + 308
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[308]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 1<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPutID((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		stored = o
+		if x.Replica != nil && (x.Replica.ID != -1) {
+			break
+		}
+		if x.Session != 0 {
+			break
+		}
+		if len(x.Forgotten) > 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Wait))
+		binary.BigEndian.PutUint32(v[o+8:o+12], 0)           // MinBytes
+		binary.BigEndian.PutUint32(v[o+12:o+16], 2147483647) // MaxBytes
+		binary.BigEndian.PutUint32(v[o+16:o+20], 1)          // one element
+		o += 20
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
+				binary.BigEndian.PutUint32(v[o+12:o+16], 1048576) // PartitionMaxBytes
+				o += 16
+			}
+		}
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 4:
+		end := len(dst) + 309
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[309]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 1<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPutID((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		stored = o
+		if x.Replica != nil && (x.Replica.ID != -1) {
+			break
+		}
+		if x.Session != 0 {
+			break
+		}
+		if len(x.Forgotten) > 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Wait))
+		binary.BigEndian.PutUint32(v[o+8:o+12], 0)           // MinBytes
+		binary.BigEndian.PutUint32(v[o+12:o+16], 2147483647) // MaxBytes
+		v[o+16] = 0                                          // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:o+21], 1)          // one element
+		o += 21
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
+				binary.BigEndian.PutUint32(v[o+12:o+16], 1048576) // PartitionMaxBytes
+				o += 16
+			}
+		}
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 5, 6:
+		end := len(dst) + 317
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[317]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 1<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPutID((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		stored = o
+		if x.Replica != nil && (x.Replica.ID != -1) {
+			break
+		}
+		if x.Session != 0 {
+			break
+		}
+		if len(x.Forgotten) > 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Wait))
+		binary.BigEndian.PutUint32(v[o+8:o+12], 0)           // MinBytes
+		binary.BigEndian.PutUint32(v[o+12:o+16], 2147483647) // MaxBytes
+		v[o+16] = 0                                          // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:o+21], 1)          // one element
+		o += 21
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
+				binary.BigEndian.PutUint64(v[o+12:o+20], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+20:o+24], 1048576)            // PartitionMaxBytes
+				o += 24
+			}
+		}
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	}
 	head := dst[:len(dst)+stored]
 	if stored == 0 {
 		head = kwPutRequestHeader(dst, h, fastcodec.Fetch, 0, 12, 18)
@@ -3795,6 +5559,31 @@ func (*Deleting) MessageName() string { return "DeleteTopicsRequest" }
 // spare capacity of dst.
 func (x *Deleting) AppendTo(dst []byte, version int16) ([]byte, error) {
 	switch version {
+	case 0, 1, 2, 3:
+		end := len(dst) + 136
+		if x == nil || len(x.Names) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[136]byte)(dst[len(dst):end:end]), 0
+		if len(x.Topics) > 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		o += 4
+		{
+			s := []byte(x.Names[0])
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 30000) // TimeoutMs
+		o += 4
+		b = b[:len(b)+o]
+		return b, nil
 	case 4, 5:
 		end := len(dst) + 133
 		if x == nil || len(x.Names) != 1 || uint(end) > uint(cap(dst)) {
@@ -3876,6 +5665,46 @@ func (x *Deleting) AppendTo(dst []byte, version int16) ([]byte, error) {
 func (x *Deleting) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
+	case 0, 1, 2, 3:
+		end := len(dst) + 276
+		if x == nil || len(x.Names) != 1 || h.Key != fastcodec.DeleteTopics || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[276]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 20<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPutID((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		stored = o
+		if len(x.Topics) > 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		o += 4
+		{
+			s := []byte(x.Names[0])
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 30000) // TimeoutMs
+		o += 4
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
 	case 4, 5:
 		end := len(dst) + 274
 		if x == nil || len(x.Names) != 1 || h.Key != fastcodec.DeleteTopics || kwTagged(h) || uint(end) > uint(cap(dst)) {
@@ -4221,6 +6050,129 @@ func (*Asking) MessageName() string { return "MetadataRequest" }
 // spare capacity of dst.
 func (x *Asking) AppendTo(dst []byte, version int16) ([]byte, error) {
 	switch version {
+	case 0:
+		end := len(dst) + 132
+		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[132]byte)(dst[len(dst):end:end]), 0
+		if len(x.Topics) > 0 {
+			break
+		}
+		if x.Topics != nil && len(x.Topics) == 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		o += 4
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	case 1, 2, 3:
+		end := len(dst) + 132
+		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[132]byte)(dst[len(dst):end:end]), 0
+		if len(x.Topics) > 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		o += 4
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	case 4, 5, 6, 7:
+		end := len(dst) + 133
+		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[133]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		o += 4
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 0 // AllowAutoTopicCreation
+		o += 1
+		b = b[:len(b)+o]
+		return b, nil
+	case 8:
+		end := len(dst) + 135
+		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[135]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		o += 4
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 0 // AllowAutoTopicCreation
+		v[o+1] = 0 // IncludeClusterAuthorizedOperations
+		v[o+2] = 0 // IncludeTopicAuthorizedOperations
+		o += 3
+		b = b[:len(b)+o]
+		return b, nil
 	case 9:
 		end := len(dst) + 133
 		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(dst)) {
@@ -4351,6 +6303,189 @@ func (x *Asking) AppendTo(dst []byte, version int16) ([]byte, error) {
 func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
+	case 0:
+		end := len(dst) + 272
+		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[272]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 3<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPutID((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		stored = o
+		if len(x.Topics) > 0 {
+			break
+		}
+		if x.Topics != nil && len(x.Topics) == 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		o += 4
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 1, 2, 3:
+		end := len(dst) + 272
+		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[272]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 3<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPutID((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		stored = o
+		if len(x.Topics) > 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		o += 4
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 4, 5, 6, 7:
+		end := len(dst) + 273
+		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[273]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 3<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPutID((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		o += 4
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 0 // AllowAutoTopicCreation
+		o += 1
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 8:
+		end := len(dst) + 275
+		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[275]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 3<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPutID((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		o += 4
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 0 // AllowAutoTopicCreation
+		v[o+1] = 0 // IncludeClusterAuthorizedOperations
+		v[o+2] = 0 // IncludeTopicAuthorizedOperations
+		o += 3
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
 	case 9:
 		end := len(dst) + 274
 		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(dst)) {
@@ -4786,6 +6921,116 @@ func (*Producing) MessageName() string { return "ProduceRequest" }
 // spare capacity of dst.
 func (x *Producing) AppendTo(dst []byte, version int16) ([]byte, error) {
 	switch version {
+	case 0, 1, 2:
+		end := len(dst) + 150
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[150]byte)(dst[len(dst):end:end]), 0
+		if x.Transaction != nil {
+			break
+		}
+		binary.BigEndian.PutUint16(v[o+0:o+2], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+2:o+6], uint32(x.Timeout))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 1) // one element
+		o += 10
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				o += 4
+				if len(x.Records) > 16382 {
+					break
+				}
+				if x.Records == nil {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				o += 4
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+			}
+		}
+		return b, nil
+	case 3, 4, 5, 6, 7, 8:
+		end := len(dst) + 280
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[280]byte)(dst[len(dst):end:end]), 0
+		if x.Transaction == nil {
+			binary.BigEndian.PutUint16(v[o+0:o+2], 0xffff) // TransactionalID is null
+			o += 2
+		} else {
+			{
+				s := x.Transaction
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		binary.BigEndian.PutUint16(v[o+0:o+2], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+2:o+6], uint32(x.Timeout))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 1) // one element
+		o += 10
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				o += 4
+				if len(x.Records) > 16382 {
+					break
+				}
+				if x.Records == nil {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				o += 4
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+			}
+		}
+		return b, nil
 	case 9, 10, 11, 12:
 		end := len(dst) + 269
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
@@ -4926,6 +7171,146 @@ func (x *Producing) AppendTo(dst []byte, version int16) ([]byte, error) {
 func (x *Producing) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
+	case 0, 1, 2:
+		end := len(dst) + 290
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[290]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 0<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPutID((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		stored = o
+		if x.Transaction != nil {
+			break
+		}
+		binary.BigEndian.PutUint16(v[o+0:o+2], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+2:o+6], uint32(x.Timeout))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 1) // one element
+		o += 10
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				o += 4
+				if len(x.Records) > 16382 {
+					break
+				}
+				if x.Records == nil {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				o += 4
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+			}
+		}
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 3, 4, 5, 6, 7, 8:
+		end := len(dst) + 420
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[420]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 0<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPutID((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		stored = o
+		if x.Transaction == nil {
+			binary.BigEndian.PutUint16(v[o+0:o+2], 0xffff) // TransactionalID is null
+			o += 2
+		} else {
+			{
+				s := x.Transaction
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		binary.BigEndian.PutUint16(v[o+0:o+2], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+2:o+6], uint32(x.Timeout))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 1) // one element
+		o += 10
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			o += 4
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				o += 4
+				if len(x.Records) > 16382 {
+					break
+				}
+				if x.Records == nil {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				o += 4
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+			}
+		}
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
 	case 9, 10, 11, 12:
 		end := len(dst) + 410
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(dst)) {
@@ -5238,6 +7623,84 @@ func (*Beating) MessageName() string { return "HeartbeatRequest" }
 // spare capacity of dst.
 func (x *Beating) AppendTo(dst []byte, version int16) ([]byte, error) {
 	switch version {
+	case 0, 1, 2:
+		end := len(dst) + 260
+		if x == nil || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[260]byte)(dst[len(dst):end:end]), 0
+		if x.Instance != nil {
+			break
+		}
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Generation))
+		o += 4
+		{
+			s := x.Member
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	case 3:
+		end := len(dst) + 390
+		if x == nil || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[390]byte)(dst[len(dst):end:end]), 0
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Generation))
+		o += 4
+		{
+			s := x.Member
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		if x.Instance == nil {
+			binary.BigEndian.PutUint16(v[o+0:o+2], 0xffff) // GroupInstanceID is null
+			o += 2
+		} else {
+			{
+				s := []byte(*x.Instance)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		b = b[:len(b)+o]
+		return b, nil
 	case 4:
 		end := len(dst) + 387
 		if x == nil || uint(end) > uint(cap(dst)) {
@@ -5306,6 +7769,114 @@ func (x *Beating) AppendTo(dst []byte, version int16) ([]byte, error) {
 func (x *Beating) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
+	case 0, 1, 2:
+		end := len(dst) + 400
+		if x == nil || h.Key != fastcodec.Heartbeat || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[400]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 12<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPutID((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		stored = o
+		if x.Instance != nil {
+			break
+		}
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Generation))
+		o += 4
+		{
+			s := x.Member
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 3:
+		end := len(dst) + 530
+		if x == nil || h.Key != fastcodec.Heartbeat || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[530]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 12<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPutID((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		stored = o
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Generation))
+		o += 4
+		{
+			s := x.Member
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		if x.Instance == nil {
+			binary.BigEndian.PutUint16(v[o+0:o+2], 0xffff) // GroupInstanceID is null
+			o += 2
+		} else {
+			{
+				s := []byte(*x.Instance)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
 	case 4:
 		end := len(dst) + 528
 		if x == nil || h.Key != fastcodec.Heartbeat || kwTagged(h) || uint(end) > uint(cap(dst)) {

@@ -8,6 +8,8 @@
 package addoffsetstotxn
 
 import (
+	"math"
+
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
@@ -27,7 +29,8 @@ type Request struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Request) Parse(body []byte, version int16) error {
-	if version < 0 || version > 4 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 4 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("AddOffsetsToTxnRequest", body, version, 0, 4); err != nil {
 			return err
 		}
@@ -85,7 +88,7 @@ func (m *Request) SetIndexLimit(n int) { m.c.SetLimit(n) }
 func parseRequestFlexible(m *view.Core, s *[4]uint32) int {
 	b := m.Body
 	off := 0
-	if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[0], off = uint32(off+1), off+int(b[off])
 		s[1] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "TransactionalId", -1); off < 0 {
@@ -95,7 +98,7 @@ func parseRequestFlexible(m *view.Core, s *[4]uint32) int {
 		return m.FailFixed(off, "ProducerId:8 ProducerEpoch:2", -1)
 	}
 	off += 10
-	if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[2], off = uint32(off+1), off+int(b[off])
 		s[3] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactString, "GroupId", -1); off < 0 {

@@ -9,6 +9,7 @@ package addpartitionstotxn
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -31,7 +32,8 @@ type Request struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Request) Parse(body []byte, version int16) error {
-	if version < 0 || version > 5 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 5 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("AddPartitionsToTxnRequest", body, version, 0, 5); err != nil {
 			return err
 		}
@@ -162,14 +164,14 @@ func (l RequestTransactions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTransactions) At(i int) RequestTransaction {
-	return RequestTransaction{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return RequestTransaction{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}
 }
 
 // All iterates over the elements.
 func (l RequestTransactions) All() iter.Seq[RequestTransaction] {
 	return func(yield func(RequestTransaction) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTransaction{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(RequestTransaction{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}) {
 				return
 			}
 		}
@@ -210,14 +212,14 @@ func (l RequestTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTopics) At(i int) RequestTopic {
-	return RequestTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return RequestTopic{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}
 }
 
 // All iterates over the elements.
 func (l RequestTopics) All() iter.Seq[RequestTopic] {
 	return func(yield func(RequestTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(RequestTopic{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}) {
 				return
 			}
 		}
@@ -232,11 +234,11 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 	}
 	off := 0
 	if v >= 4 {
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*14 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*14 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 14, fault.CompactCount, "Transactions", -1); off < 0 {
 			return -1
@@ -250,7 +252,7 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 		s[0], s[1] = uint32(count), base
 	}
 	if v <= 3 {
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[2], off = uint32(off+1), off+int(b[off])
 			s[3] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactString, "V3AndBelowTransactionalId", -1); off < 0 {
@@ -264,11 +266,11 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 	}
 	off += size1
 	if v <= 3 {
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "V3AndBelowTopics", -1); off < 0 {
 			return -1
@@ -321,8 +323,8 @@ func parseRequestLegacy(m *view.Core, s *[7]uint32) int {
 func parseRequestTransactionFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[5]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[5]uint32)(m.Index[int(at) : int(at)+5])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "TransactionalId", i); off < 0 {
@@ -332,11 +334,11 @@ func parseRequestTransactionFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "ProducerId:8 ProducerEpoch:2 VerifyOnly:1", i)
 		}
 		off += 11
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "Topics", i); off < 0 {
 			return -1
@@ -346,10 +348,10 @@ func parseRequestTransactionFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
 				return m.In("Topics", i)
 			}
-			s = (*[5]uint32)(m.Index[at:])
+			s = (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		}
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -362,14 +364,14 @@ func parseRequestTransactionFlexible(m *view.Core, off, n int, at uint32) int {
 func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "Name", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
 			s[2], off = uint32(off+1), off+1+(int(b[off])-1)*4
 			s[3] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[2:4]), off, 4, fault.CompactCount, "Partitions", i); off < 0 {
@@ -378,7 +380,7 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 		if s[2] != view.NullBase {
 			m.Cost += int64(s[3]-s[2]) * (view.LeastCost / 4)
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -391,7 +393,7 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 func parseRequestTopicLegacy(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		if off <= len(b)-2 && uint(view.Int16(b, off)) <= uint(len(b)-2-off) {
 			s[0], off = uint32(off+2), off+2+view.Int16(b, off)
 			s[1] = uint32(off)

@@ -3,6 +3,8 @@
 package addraftvoter
 
 import (
+	"math"
+
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
@@ -21,7 +23,8 @@ type Response struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Response) Parse(body []byte, version int16) error {
-	if version < 0 || version > 1 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 1 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("AddRaftVoterResponse", body, version, 0, 1); err != nil {
 			return err
 		}
@@ -78,10 +81,10 @@ func parseResponseFlexible(m *view.Core, s *[2]uint32) int {
 		return m.FailFixed(off, "ThrottleTimeMs:4 ErrorCode:2", -1)
 	}
 	off += 6
-	if off < len(b) && b[off] == 0 {
+	if uint(off) < uint(len(b)) && b[off] == 0 {
 		off++
 		s[0], s[1] = 0, uint32(off)
-	} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[0], off = uint32(off+1), off+int(b[off])
 		s[1] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactStringNullable, "ErrorMessage", -1); off < 0 {

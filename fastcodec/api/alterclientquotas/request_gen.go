@@ -9,6 +9,7 @@ package alterclientquotas
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -27,7 +28,8 @@ type Request struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Request) Parse(body []byte, version int16) error {
-	if version < 0 || version > 1 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 1 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("AlterClientQuotasRequest", body, version, 0, 1); err != nil {
 			return err
 		}
@@ -115,14 +117,14 @@ func (l RequestEntries) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestEntries) At(i int) RequestEntry {
-	return RequestEntry{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return RequestEntry{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}
 }
 
 // All iterates over the elements.
 func (l RequestEntries) All() iter.Seq[RequestEntry] {
 	return func(yield func(RequestEntry) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestEntry{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(RequestEntry{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}) {
 				return
 			}
 		}
@@ -163,14 +165,14 @@ func (l RequestEntities) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestEntities) At(i int) RequestEntity {
-	return RequestEntity{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return RequestEntity{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}
 }
 
 // All iterates over the elements.
 func (l RequestEntities) All() iter.Seq[RequestEntity] {
 	return func(yield func(RequestEntity) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestEntity{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(RequestEntity{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}) {
 				return
 			}
 		}
@@ -214,14 +216,14 @@ func (l RequestOps) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestOps) At(i int) RequestOp {
-	return RequestOp{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
+	return RequestOp{view.Of(l.m), (*[2]uint32)(l.m.Entry(l.l, i, 2))}
 }
 
 // All iterates over the elements.
 func (l RequestOps) All() iter.Seq[RequestOp] {
 	return func(yield func(RequestOp) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestOp{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
+			if !yield(RequestOp{view.Of(l.m), (*[2]uint32)(l.m.Entry(l.l, i, 2))}) {
 				return
 			}
 		}
@@ -231,11 +233,11 @@ func (l RequestOps) All() iter.Seq[RequestOp] {
 func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	off := 0
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "Entries", -1); off < 0 {
 		return -1
@@ -283,12 +285,12 @@ func parseRequestLegacy(m *view.Core, s *[3]uint32) int {
 func parseRequestEntryFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[5]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+		s := (*[5]uint32)(m.Index[int(at) : int(at)+5])
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "Entity", i); off < 0 {
 			return -1
@@ -298,14 +300,14 @@ func parseRequestEntryFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseRequestEntityFlexible(m, off, count, base); off < 0 {
 				return m.In("Entity", i)
 			}
-			s = (*[5]uint32)(m.Index[at:])
+			s = (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		}
 		s[0], s[1] = uint32(count), base
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*11 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*11 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 2
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 2, 11, fault.CompactCount, "Ops", i); off < 0 {
 			return -1
@@ -315,10 +317,10 @@ func parseRequestEntryFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseRequestOpFlexible(m, off, count, base); off < 0 {
 				return m.In("Ops", i)
 			}
-			s = (*[5]uint32)(m.Index[at:])
+			s = (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		}
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -331,7 +333,7 @@ func parseRequestEntryFlexible(m *view.Core, off, n int, at uint32) int {
 func parseRequestEntryLegacy(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[5]uint32)(m.Index[at:])
+		s := (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		if off <= len(b)-4 && uint(view.Int32(b, off))-1 < 1<<16 && view.Int32(b, off)*4 <= len(b)-4-off && m.Next+view.Int32(b, off)*4 <= len(m.Index) {
 			count, base = view.Int32(b, off), uint32(m.Next)
 			m.Next += count * 4
@@ -346,7 +348,7 @@ func parseRequestEntryLegacy(m *view.Core, off, n int, at uint32) int {
 			if off = parseRequestEntityLegacy(m, off, count, base); off < 0 {
 				return m.In("Entity", i)
 			}
-			s = (*[5]uint32)(m.Index[at:])
+			s = (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		}
 		s[0], s[1] = uint32(count), base
 		if off <= len(b)-4 && uint(view.Int32(b, off))-1 < 1<<16 && view.Int32(b, off)*11 <= len(b)-4-off && m.Next+view.Int32(b, off)*2 <= len(m.Index) {
@@ -363,7 +365,7 @@ func parseRequestEntryLegacy(m *view.Core, off, n int, at uint32) int {
 			if off = parseRequestOpLegacy(m, off, count, base); off < 0 {
 				return m.In("Ops", i)
 			}
-			s = (*[5]uint32)(m.Index[at:])
+			s = (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		}
 		s[2], s[3] = uint32(count), base
 		at += 5
@@ -374,23 +376,23 @@ func parseRequestEntryLegacy(m *view.Core, off, n int, at uint32) int {
 func parseRequestEntityFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "EntityType", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[2], s[3] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[2], off = uint32(off+1), off+int(b[off])
 			s[3] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactStringNullable, "EntityName", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -403,7 +405,7 @@ func parseRequestEntityFlexible(m *view.Core, off, n int, at uint32) int {
 func parseRequestEntityLegacy(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		if off <= len(b)-2 && uint(view.Int16(b, off)) <= uint(len(b)-2-off) {
 			s[0], off = uint32(off+2), off+2+view.Int16(b, off)
 			s[1] = uint32(off)
@@ -427,8 +429,8 @@ func parseRequestEntityLegacy(m *view.Core, off, n int, at uint32) int {
 func parseRequestOpFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[2]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[2]uint32)(m.Index[int(at) : int(at)+2])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "Key", i); off < 0 {
@@ -438,7 +440,7 @@ func parseRequestOpFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "Value:8 Remove:1", i)
 		}
 		off += 9
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -451,7 +453,7 @@ func parseRequestOpFlexible(m *view.Core, off, n int, at uint32) int {
 func parseRequestOpLegacy(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[2]uint32)(m.Index[at:])
+		s := (*[2]uint32)(m.Index[int(at) : int(at)+2])
 		if off <= len(b)-2 && uint(view.Int16(b, off)) <= uint(len(b)-2-off) {
 			s[0], off = uint32(off+2), off+2+view.Int16(b, off)
 			s[1] = uint32(off)

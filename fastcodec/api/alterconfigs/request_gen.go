@@ -9,6 +9,7 @@ package alterconfigs
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -27,7 +28,8 @@ type Request struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Request) Parse(body []byte, version int16) error {
-	if version < 0 || version > 2 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 2 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("AlterConfigsRequest", body, version, 0, 2); err != nil {
 			return err
 		}
@@ -119,14 +121,14 @@ func (l RequestResources) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestResources) At(i int) RequestResource {
-	return RequestResource{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
+	return RequestResource{view.Of(l.m), (*[6]uint32)(l.m.Entry(l.l, i, 6))}
 }
 
 // All iterates over the elements.
 func (l RequestResources) All() iter.Seq[RequestResource] {
 	return func(yield func(RequestResource) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestResource{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
+			if !yield(RequestResource{view.Of(l.m), (*[6]uint32)(l.m.Entry(l.l, i, 6))}) {
 				return
 			}
 		}
@@ -166,14 +168,14 @@ func (l RequestConfigs) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestConfigs) At(i int) RequestConfig {
-	return RequestConfig{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return RequestConfig{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}
 }
 
 // All iterates over the elements.
 func (l RequestConfigs) All() iter.Seq[RequestConfig] {
 	return func(yield func(RequestConfig) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestConfig{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(RequestConfig{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}) {
 				return
 			}
 		}
@@ -183,11 +185,11 @@ func (l RequestConfigs) All() iter.Seq[RequestConfig] {
 func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	off := 0
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*4 < len(b)-off && m.Next+(int(b[off])-1)*6 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*4 < len(b)-off && m.Next+(int(b[off])-1)*6 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 6
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 6, 4, fault.CompactCount, "Resources", -1); off < 0 {
 		return -1
@@ -235,23 +237,23 @@ func parseRequestLegacy(m *view.Core, s *[3]uint32) int {
 func parseRequestResourceFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[6]uint32)(m.Index[at:])
+		s := (*[6]uint32)(m.Index[int(at) : int(at)+6])
 		s[0] = uint32(off)
 		if off > len(b)-1 {
 			return m.FailFixed(off, "ResourceType:1", i)
 		}
 		off += 1
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[1], off = uint32(off+1), off+int(b[off])
 			s[2] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[1:3]), off, fault.CompactString, "ResourceName", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "Configs", i); off < 0 {
 			return -1
@@ -261,10 +263,10 @@ func parseRequestResourceFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseRequestConfigFlexible(m, off, count, base); off < 0 {
 				return m.In("Configs", i)
 			}
-			s = (*[6]uint32)(m.Index[at:])
+			s = (*[6]uint32)(m.Index[int(at) : int(at)+6])
 		}
 		s[3], s[4], s[5] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -277,7 +279,7 @@ func parseRequestResourceFlexible(m *view.Core, off, n int, at uint32) int {
 func parseRequestResourceLegacy(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[6]uint32)(m.Index[at:])
+		s := (*[6]uint32)(m.Index[int(at) : int(at)+6])
 		s[0] = uint32(off)
 		if off > len(b)-1 {
 			return m.FailFixed(off, "ResourceType:1", i)
@@ -303,7 +305,7 @@ func parseRequestResourceLegacy(m *view.Core, off, n int, at uint32) int {
 			if off = parseRequestConfigLegacy(m, off, count, base); off < 0 {
 				return m.In("Configs", i)
 			}
-			s = (*[6]uint32)(m.Index[at:])
+			s = (*[6]uint32)(m.Index[int(at) : int(at)+6])
 		}
 		s[3], s[4] = uint32(count), base
 		at += 6
@@ -314,23 +316,23 @@ func parseRequestResourceLegacy(m *view.Core, off, n int, at uint32) int {
 func parseRequestConfigFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "Name", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[2], s[3] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[2], off = uint32(off+1), off+int(b[off])
 			s[3] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactStringNullable, "Value", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -343,7 +345,7 @@ func parseRequestConfigFlexible(m *view.Core, off, n int, at uint32) int {
 func parseRequestConfigLegacy(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		if off <= len(b)-2 && uint(view.Int16(b, off)) <= uint(len(b)-2-off) {
 			s[0], off = uint32(off+2), off+2+view.Int16(b, off)
 			s[1] = uint32(off)

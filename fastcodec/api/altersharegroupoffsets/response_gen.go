@@ -4,6 +4,7 @@ package altersharegroupoffsets
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -24,7 +25,8 @@ type Response struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Response) Parse(body []byte, version int16) error {
-	if version != 0 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version != 0 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("AlterShareGroupOffsetsResponse", body, version, 0, 0); err != nil {
 			return err
 		}
@@ -136,14 +138,14 @@ func (l ResponseTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopics) At(i int) ResponseTopic {
-	return ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}
 }
 
 // All iterates over the elements.
 func (l ResponseTopics) All() iter.Seq[ResponseTopic] {
 	return func(yield func(ResponseTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}) {
 				return
 			}
 		}
@@ -200,14 +202,14 @@ func (l ResponsePartitions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponsePartitions) At(i int) ResponsePartition {
-	return ResponsePartition{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):]), l.topic}
+	return ResponsePartition{view.Of(l.m), (*[3]uint32)(l.m.Entry(l.l, i, 3)), l.topic}
 }
 
 // All iterates over the elements.
 func (l ResponsePartitions) All() iter.Seq[ResponsePartition] {
 	return func(yield func(ResponsePartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponsePartition{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):]), l.topic}) {
+			if !yield(ResponsePartition{view.Of(l.m), (*[3]uint32)(l.m.Entry(l.l, i, 3)), l.topic}) {
 				return
 			}
 		}
@@ -221,20 +223,20 @@ func parseResponseFlexible(m *view.Core, s *[5]uint32) int {
 		return m.FailFixed(off, "ThrottleTimeMs:4 ErrorCode:2", -1)
 	}
 	off += 6
-	if off < len(b) && b[off] == 0 {
+	if uint(off) < uint(len(b)) && b[off] == 0 {
 		off++
 		s[0], s[1] = 0, uint32(off)
-	} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[0], off = uint32(off+1), off+int(b[off])
 		s[1] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactStringNullable, "ErrorMessage", -1); off < 0 {
 		return -1
 	}
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*19 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*19 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 19, fault.CompactCount, "Responses", -1); off < 0 {
 		return -1
@@ -252,8 +254,8 @@ func parseResponseFlexible(m *view.Core, s *[5]uint32) int {
 func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[5]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[5]uint32)(m.Index[int(at) : int(at)+5])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "TopicName", i); off < 0 {
@@ -263,11 +265,11 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "TopicId:16", i)
 		}
 		off += 16
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*8 < len(b)-off && m.Next+(int(b[off])-1)*3 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*8 < len(b)-off && m.Next+(int(b[off])-1)*3 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 3
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 3, 8, fault.CompactCount, "Partitions", i); off < 0 {
 			return -1
@@ -277,10 +279,10 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponsePartitionFlexible(m, off, count, base); off < 0 {
 				return m.In("Partitions", i)
 			}
-			s = (*[5]uint32)(m.Index[at:])
+			s = (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		}
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -293,22 +295,22 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 func parseResponsePartitionFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[3]uint32)(m.Index[at:])
+		s := (*[3]uint32)(m.Index[int(at) : int(at)+3])
 		s[0] = uint32(off)
 		if off > len(b)-6 {
 			return m.FailFixed(off, "PartitionIndex:4 ErrorCode:2", i)
 		}
 		off += 6
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[1], s[2] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[1], off = uint32(off+1), off+int(b[off])
 			s[2] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[1:3]), off, fault.CompactStringNullable, "ErrorMessage", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1

@@ -8,6 +8,8 @@
 package apiversions
 
 import (
+	"math"
+
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
@@ -27,7 +29,8 @@ type Request struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Request) Parse(body []byte, version int16) error {
-	if version < 0 || version > 5 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 5 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("ApiVersionsRequest", body, version, 0, 5); err != nil {
 			return err
 		}
@@ -123,23 +126,23 @@ func parseRequestFlexible(m *view.Core, s *[6]uint32) int {
 		size1 = 4
 	}
 	off := 0
-	if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[0], off = uint32(off+1), off+int(b[off])
 		s[1] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "ClientSoftwareName", -1); off < 0 {
 		return -1
 	}
-	if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[2], off = uint32(off+1), off+int(b[off])
 		s[3] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactString, "ClientSoftwareVersion", -1); off < 0 {
 		return -1
 	}
 	if v >= 5 {
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[4], s[5] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[4], off = uint32(off+1), off+int(b[off])
 			s[5] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[4:6]), off, fault.CompactStringNullable, "ClusterId", -1); off < 0 {

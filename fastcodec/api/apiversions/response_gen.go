@@ -4,6 +4,7 @@ package apiversions
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -27,7 +28,8 @@ type Response struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Response) Parse(body []byte, version int16) error {
-	if version < 0 || version > 5 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 5 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("ApiVersionsResponse", body, version, 0, 5); err != nil {
 			return err
 		}
@@ -232,14 +234,14 @@ func (l ResponseSupportedFeatures) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseSupportedFeatures) At(i int) ResponseSupportedFeature {
-	return ResponseSupportedFeature{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
+	return ResponseSupportedFeature{view.Of(l.m), (*[2]uint32)(l.m.Entry(l.l, i, 2))}
 }
 
 // All iterates over the elements.
 func (l ResponseSupportedFeatures) All() iter.Seq[ResponseSupportedFeature] {
 	return func(yield func(ResponseSupportedFeature) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseSupportedFeature{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
+			if !yield(ResponseSupportedFeature{view.Of(l.m), (*[2]uint32)(l.m.Entry(l.l, i, 2))}) {
 				return
 			}
 		}
@@ -284,14 +286,14 @@ func (l ResponseFinalizedFeatures) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseFinalizedFeatures) At(i int) ResponseFinalizedFeature {
-	return ResponseFinalizedFeature{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
+	return ResponseFinalizedFeature{view.Of(l.m), (*[2]uint32)(l.m.Entry(l.l, i, 2))}
 }
 
 // All iterates over the elements.
 func (l ResponseFinalizedFeatures) All() iter.Seq[ResponseFinalizedFeature] {
 	return func(yield func(ResponseFinalizedFeature) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseFinalizedFeature{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
+			if !yield(ResponseFinalizedFeature{view.Of(l.m), (*[2]uint32)(l.m.Entry(l.l, i, 2))}) {
 				return
 			}
 		}
@@ -305,7 +307,7 @@ func parseResponseFlexible(m *view.Core, s *[4]uint32) int {
 		return m.FailFixed(off, "ErrorCode:2", -1)
 	}
 	off += 2
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*(6+1) < len(b)-off {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*(6+1) < len(b)-off {
 		count, base = int(b[off])-1, uint32(off+1)
 		tags, last := byte(0), b[:off+1+count*(6+1)]
 		for off += 1 + 6; off < len(last); off += 6 + 1 {
@@ -316,7 +318,7 @@ func parseResponseFlexible(m *view.Core, s *[4]uint32) int {
 				return -1
 			}
 		}
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Strided(off, 6, fault.CompactCount, "ApiKey:2 MinVersion:2 MaxVersion:2", "ApiKeys", -1); off < 0 {
 		return -1
@@ -327,7 +329,7 @@ func parseResponseFlexible(m *view.Core, s *[4]uint32) int {
 		return m.FailFixed(off, "ThrottleTimeMs:4", -1)
 	}
 	off += 4
-	if off < len(b) && b[off] == 0 {
+	if uint(off) < uint(len(b)) && b[off] == 0 {
 		off++
 		s[3] = 0
 	} else {
@@ -355,11 +357,11 @@ func tagsResponse(m *view.Core, off, i int) (int, uint32) {
 			}
 			t := (*[6]uint32)(m.Index[block:])
 			off = at
-			if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*6 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+			if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*6 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 				count, base = int(b[off])-1, uint32(m.Next)
 				m.Next += count * 2
 				off++
-			} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+			} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 				off, count, base = off+1, 0, view.EmptyBase
 			} else if off, count, base = m.Array(off, 2, 6, fault.CompactCount, "SupportedFeatures", i); off < 0 {
 				return -1, 0
@@ -395,11 +397,11 @@ func tagsResponse(m *view.Core, off, i int) (int, uint32) {
 			}
 			t := (*[6]uint32)(m.Index[block:])
 			off = at
-			if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*6 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+			if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*6 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 				count, base = int(b[off])-1, uint32(m.Next)
 				m.Next += count * 2
 				off++
-			} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+			} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 				off, count, base = off+1, 0, view.EmptyBase
 			} else if off, count, base = m.Array(off, 2, 6, fault.CompactCount, "FinalizedFeatures", i); off < 0 {
 				return -1, 0
@@ -463,8 +465,8 @@ func parseResponseLegacy(m *view.Core, s *[4]uint32) int {
 func parseResponseSupportedFeatureFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[2]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[2]uint32)(m.Index[int(at) : int(at)+2])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "Name", i); off < 0 {
@@ -474,7 +476,7 @@ func parseResponseSupportedFeatureFlexible(m *view.Core, off, n int, at uint32) 
 			return m.FailFixed(off, "MinVersion:2 MaxVersion:2", i)
 		}
 		off += 4
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -487,8 +489,8 @@ func parseResponseSupportedFeatureFlexible(m *view.Core, off, n int, at uint32) 
 func parseResponseFinalizedFeatureFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[2]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[2]uint32)(m.Index[int(at) : int(at)+2])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "Name", i); off < 0 {
@@ -498,7 +500,7 @@ func parseResponseFinalizedFeatureFlexible(m *view.Core, off, n int, at uint32) 
 			return m.FailFixed(off, "MaxVersionLevel:2 MinVersionLevel:2", i)
 		}
 		off += 4
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1

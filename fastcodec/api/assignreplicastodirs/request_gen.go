@@ -9,6 +9,7 @@ package assignreplicastodirs
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -28,7 +29,8 @@ type Request struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Request) Parse(body []byte, version int16) error {
-	if version != 0 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version != 0 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("AssignReplicasToDirsRequest", body, version, 0, 0); err != nil {
 			return err
 		}
@@ -149,14 +151,14 @@ func (l RequestDirectories) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestDirectories) At(i int) RequestDirectory {
-	return RequestDirectory{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return RequestDirectory{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}
 }
 
 // All iterates over the elements.
 func (l RequestDirectories) All() iter.Seq[RequestDirectory] {
 	return func(yield func(RequestDirectory) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestDirectory{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(RequestDirectory{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}) {
 				return
 			}
 		}
@@ -203,14 +205,14 @@ func (l RequestTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTopics) At(i int) RequestTopic {
-	return RequestTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):]), l.group}
+	return RequestTopic{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4)), l.group}
 }
 
 // All iterates over the elements.
 func (l RequestTopics) All() iter.Seq[RequestTopic] {
 	return func(yield func(RequestTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):]), l.group}) {
+			if !yield(RequestTopic{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4)), l.group}) {
 				return
 			}
 		}
@@ -278,11 +280,11 @@ func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 		return m.FailFixed(off, "BrokerId:4 BrokerEpoch:8", -1)
 	}
 	off += 12
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*18 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*18 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 18, fault.CompactCount, "Directories", -1); off < 0 {
 		return -1
@@ -300,17 +302,17 @@ func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 func parseRequestDirectoryFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		s[0] = uint32(off)
 		if off > len(b)-16 {
 			return m.FailFixed(off, "Id:16", i)
 		}
 		off += 16
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*18 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*18 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 18, fault.CompactCount, "Topics", i); off < 0 {
 			return -1
@@ -320,10 +322,10 @@ func parseRequestDirectoryFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
 				return m.In("Topics", i)
 			}
-			s = (*[4]uint32)(m.Index[at:])
+			s = (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		}
 		s[1], s[2], s[3] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -336,13 +338,13 @@ func parseRequestDirectoryFlexible(m *view.Core, off, n int, at uint32) int {
 func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		s[0] = uint32(off)
 		if off > len(b)-16 {
 			return m.FailFixed(off, "TopicId:16", i)
 		}
 		off += 16
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*(4+1) < len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*(4+1) < len(b)-off {
 			count, base = int(b[off])-1, uint32(off+1)
 			tags, last := byte(0), b[:off+1+count*(4+1)]
 			for off += 1 + 4; off < len(last); off += 4 + 1 {
@@ -353,15 +355,15 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 					return -1
 				}
 			}
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Strided(off, 4, fault.CompactCount, "PartitionIndex:4", "Partitions", i); off < 0 {
 			return -1
 		}
 		m.Cost += int64(count) * max(28, view.LeastCost)
-		s = (*[4]uint32)(m.Index[at:])
+		s = (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		s[1], s[2], s[3] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1

@@ -4,6 +4,7 @@ package assignreplicastodirs
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -23,7 +24,8 @@ type Response struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Response) Parse(body []byte, version int16) error {
-	if version != 0 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version != 0 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("AssignReplicasToDirsResponse", body, version, 0, 0); err != nil {
 			return err
 		}
@@ -144,14 +146,14 @@ func (l ResponseDirectories) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseDirectories) At(i int) ResponseDirectory {
-	return ResponseDirectory{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return ResponseDirectory{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}
 }
 
 // All iterates over the elements.
 func (l ResponseDirectories) All() iter.Seq[ResponseDirectory] {
 	return func(yield func(ResponseDirectory) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseDirectory{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(ResponseDirectory{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}) {
 				return
 			}
 		}
@@ -198,14 +200,14 @@ func (l ResponseTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopics) At(i int) ResponseTopic {
-	return ResponseTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):]), l.group}
+	return ResponseTopic{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4)), l.group}
 }
 
 // All iterates over the elements.
 func (l ResponseTopics) All() iter.Seq[ResponseTopic] {
 	return func(yield func(ResponseTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):]), l.group}) {
+			if !yield(ResponseTopic{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4)), l.group}) {
 				return
 			}
 		}
@@ -282,11 +284,11 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		return m.FailFixed(off, "ThrottleTimeMs:4 ErrorCode:2", -1)
 	}
 	off += 6
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*18 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*18 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 18, fault.CompactCount, "Directories", -1); off < 0 {
 		return -1
@@ -304,17 +306,17 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 func parseResponseDirectoryFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		s[0] = uint32(off)
 		if off > len(b)-16 {
 			return m.FailFixed(off, "Id:16", i)
 		}
 		off += 16
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*18 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*18 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 18, fault.CompactCount, "Topics", i); off < 0 {
 			return -1
@@ -324,10 +326,10 @@ func parseResponseDirectoryFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
 				return m.In("Topics", i)
 			}
-			s = (*[4]uint32)(m.Index[at:])
+			s = (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		}
 		s[1], s[2], s[3] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -340,13 +342,13 @@ func parseResponseDirectoryFlexible(m *view.Core, off, n int, at uint32) int {
 func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		s[0] = uint32(off)
 		if off > len(b)-16 {
 			return m.FailFixed(off, "TopicId:16", i)
 		}
 		off += 16
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*(6+1) < len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*(6+1) < len(b)-off {
 			count, base = int(b[off])-1, uint32(off+1)
 			tags, last := byte(0), b[:off+1+count*(6+1)]
 			for off += 1 + 6; off < len(last); off += 6 + 1 {
@@ -357,15 +359,15 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 					return -1
 				}
 			}
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Strided(off, 6, fault.CompactCount, "PartitionIndex:4 ErrorCode:2", "Partitions", i); off < 0 {
 			return -1
 		}
 		m.Cost += int64(count) * max(30, view.LeastCost)
-		s = (*[4]uint32)(m.Index[at:])
+		s = (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		s[1], s[2], s[3] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1

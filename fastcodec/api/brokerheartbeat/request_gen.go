@@ -9,6 +9,8 @@
 package brokerheartbeat
 
 import (
+	"math"
+
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
@@ -31,7 +33,8 @@ type Request struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Request) Parse(body []byte, version int16) error {
-	if version < 0 || version > 2 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 2 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("BrokerHeartbeatRequest", body, version, 0, 2); err != nil {
 			return err
 		}
@@ -128,7 +131,7 @@ func parseRequestFlexible(m *view.Core, s *[1]uint32) int {
 		return m.FailFixed(off, "BrokerId:4 BrokerEpoch:8 CurrentMetadataOffset:8 WantFence:1 WantShutDown:1", -1)
 	}
 	off += 22
-	if off < len(b) && b[off] == 0 {
+	if uint(off) < uint(len(b)) && b[off] == 0 {
 		off++
 		s[0] = 0
 	} else {
@@ -156,7 +159,7 @@ func tagsRequest(m *view.Core, off, i int) (int, uint32) {
 			}
 			t := (*[4]uint32)(m.Index[block:])
 			off = at
-			if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*16 < len(b)-off {
+			if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*16 < len(b)-off {
 				t[0], off = uint32(off+1), off+1+(int(b[off])-1)*16
 				t[1] = uint32(off)
 			} else if off = m.Numbers((*[2]uint32)(t[0:2]), off, 16, fault.CompactCount, "OfflineLogDirs", i); off < 0 {
@@ -171,10 +174,10 @@ func tagsRequest(m *view.Core, off, i int) (int, uint32) {
 			}
 			t := (*[4]uint32)(m.Index[block:])
 			off = at
-			if off < len(b) && b[off] == 0 {
+			if uint(off) < uint(len(b)) && b[off] == 0 {
 				off++
 				t[2], t[3] = 0, uint32(off)
-			} else if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*16 < len(b)-off {
+			} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*16 < len(b)-off {
 				t[2], off = uint32(off+1), off+1+(int(b[off])-1)*16
 				t[3] = uint32(off)
 			} else if off = m.Numbers((*[2]uint32)(t[2:4]), off, 16, fault.CompactCountNullable, "CordonedLogDirs", i); off < 0 {

@@ -9,6 +9,7 @@ package brokerregistration
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -34,7 +35,8 @@ type Request struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Request) Parse(body []byte, version int16) error {
-	if version < 0 || version > 4 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 4 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("BrokerRegistrationRequest", body, version, 0, 4); err != nil {
 			return err
 		}
@@ -171,14 +173,14 @@ func (l RequestListeners) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestListeners) At(i int) RequestListener {
-	return RequestListener{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return RequestListener{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}
 }
 
 // All iterates over the elements.
 func (l RequestListeners) All() iter.Seq[RequestListener] {
 	return func(yield func(RequestListener) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestListener{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(RequestListener{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}) {
 				return
 			}
 		}
@@ -222,14 +224,14 @@ func (l RequestFeatures) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestFeatures) At(i int) RequestFeature {
-	return RequestFeature{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
+	return RequestFeature{view.Of(l.m), (*[2]uint32)(l.m.Entry(l.l, i, 2))}
 }
 
 // All iterates over the elements.
 func (l RequestFeatures) All() iter.Seq[RequestFeature] {
 	return func(yield func(RequestFeature) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestFeature{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
+			if !yield(RequestFeature{view.Of(l.m), (*[2]uint32)(l.m.Entry(l.l, i, 2))}) {
 				return
 			}
 		}
@@ -251,7 +253,7 @@ func parseRequestFlexible(m *view.Core, s *[10]uint32) int {
 		return m.FailFixed(off, "BrokerId:4", -1)
 	}
 	off += 4
-	if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[0], off = uint32(off+1), off+int(b[off])
 		s[1] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "ClusterId", -1); off < 0 {
@@ -261,11 +263,11 @@ func parseRequestFlexible(m *view.Core, s *[10]uint32) int {
 		return m.FailFixed(off, "IncarnationId:16", -1)
 	}
 	off += 16
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*7 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*7 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 7, fault.CompactCount, "Listeners", -1); off < 0 {
 		return -1
@@ -277,11 +279,11 @@ func parseRequestFlexible(m *view.Core, s *[10]uint32) int {
 		}
 	}
 	s[2], s[3] = uint32(count), base
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*6 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*6 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 2
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 2, 6, fault.CompactCount, "Features", -1); off < 0 {
 		return -1
@@ -293,10 +295,10 @@ func parseRequestFlexible(m *view.Core, s *[10]uint32) int {
 		}
 	}
 	s[4], s[5] = uint32(count), base
-	if off < len(b) && b[off] == 0 {
+	if uint(off) < uint(len(b)) && b[off] == 0 {
 		off++
 		s[6], s[7] = 0, uint32(off)
-	} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[6], off = uint32(off+1), off+int(b[off])
 		s[7] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[6:8]), off, fault.CompactStringNullable, "Rack", -1); off < 0 {
@@ -307,7 +309,7 @@ func parseRequestFlexible(m *view.Core, s *[10]uint32) int {
 	}
 	off += size1
 	if v >= 2 {
-		if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*16 < len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*16 < len(b)-off {
 			s[8], off = uint32(off+1), off+1+(int(b[off])-1)*16
 			s[9] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[8:10]), off, 16, fault.CompactCount, "LogDirs", -1); off < 0 {
@@ -326,14 +328,14 @@ func parseRequestFlexible(m *view.Core, s *[10]uint32) int {
 func parseRequestListenerFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "Name", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[2], off = uint32(off+1), off+int(b[off])
 			s[3] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactString, "Host", i); off < 0 {
@@ -343,7 +345,7 @@ func parseRequestListenerFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "Port:2 SecurityProtocol:2", i)
 		}
 		off += 4
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -356,8 +358,8 @@ func parseRequestListenerFlexible(m *view.Core, off, n int, at uint32) int {
 func parseRequestFeatureFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[2]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[2]uint32)(m.Index[int(at) : int(at)+2])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "Name", i); off < 0 {
@@ -367,7 +369,7 @@ func parseRequestFeatureFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "MinSupportedVersion:2 MaxSupportedVersion:2", i)
 		}
 		off += 4
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1

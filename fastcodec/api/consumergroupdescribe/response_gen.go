@@ -4,6 +4,7 @@ package consumergroupdescribe
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -22,7 +23,8 @@ type Response struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Response) Parse(body []byte, version int16) error {
-	if version < 0 || version > 1 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 1 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("ConsumerGroupDescribeResponse", body, version, 0, 1); err != nil {
 			return err
 		}
@@ -135,14 +137,14 @@ func (l ResponseGroups) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseGroups) At(i int) ResponseGroup {
-	return ResponseGroup{view.Of(l.m), (*[12]uint32)(l.m.Index[l.l.Entry(i, 12):])}
+	return ResponseGroup{view.Of(l.m), (*[12]uint32)(l.m.Entry(l.l, i, 12))}
 }
 
 // All iterates over the elements.
 func (l ResponseGroups) All() iter.Seq[ResponseGroup] {
 	return func(yield func(ResponseGroup) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseGroup{view.Of(l.m), (*[12]uint32)(l.m.Index[l.l.Entry(i, 12):])}) {
+			if !yield(ResponseGroup{view.Of(l.m), (*[12]uint32)(l.m.Entry(l.l, i, 12))}) {
 				return
 			}
 		}
@@ -239,14 +241,14 @@ func (l ResponseMembers) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseMembers) At(i int) ResponseMember {
-	return ResponseMember{view.Of(l.m), (*[17]uint32)(l.m.Index[l.l.Entry(i, 17):])}
+	return ResponseMember{view.Of(l.m), (*[17]uint32)(l.m.Entry(l.l, i, 17))}
 }
 
 // All iterates over the elements.
 func (l ResponseMembers) All() iter.Seq[ResponseMember] {
 	return func(yield func(ResponseMember) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseMember{view.Of(l.m), (*[17]uint32)(l.m.Index[l.l.Entry(i, 17):])}) {
+			if !yield(ResponseMember{view.Of(l.m), (*[17]uint32)(l.m.Entry(l.l, i, 17))}) {
 				return
 			}
 		}
@@ -308,14 +310,14 @@ func (l ResponseTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopics) At(i int) ResponseTopic {
-	return ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}
 }
 
 // All iterates over the elements.
 func (l ResponseTopics) All() iter.Seq[ResponseTopic] {
 	return func(yield func(ResponseTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}) {
 				return
 			}
 		}
@@ -329,11 +331,11 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		return m.FailFixed(off, "ThrottleTimeMs:4", -1)
 	}
 	off += 4
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*20 < len(b)-off && m.Next+(int(b[off])-1)*12 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*20 < len(b)-off && m.Next+(int(b[off])-1)*12 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 12
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 12, 20, fault.CompactCount, "Groups", -1); off < 0 {
 		return -1
@@ -351,28 +353,28 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 func parseResponseGroupFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[12]uint32)(m.Index[at:])
+		s := (*[12]uint32)(m.Index[int(at) : int(at)+12])
 		s[0] = uint32(off)
 		if off > len(b)-2 {
 			return m.FailFixed(off, "ErrorCode:2", i)
 		}
 		off += 2
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[1], s[2] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[1], off = uint32(off+1), off+int(b[off])
 			s[2] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[1:3]), off, fault.CompactStringNullable, "ErrorMessage", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[3], off = uint32(off+1), off+int(b[off])
 			s[4] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[3:5]), off, fault.CompactString, "GroupId", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[5], off = uint32(off+1), off+int(b[off])
 			s[6] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[5:7]), off, fault.CompactString, "GroupState", i); off < 0 {
@@ -382,17 +384,17 @@ func parseResponseGroupFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "GroupEpoch:4 AssignmentEpoch:4", i)
 		}
 		off += 8
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[7], off = uint32(off+1), off+int(b[off])
 			s[8] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[7:9]), off, fault.CompactString, "AssignorName", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*16 < len(b)-off && m.Next+(int(b[off])-1)*17 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*16 < len(b)-off && m.Next+(int(b[off])-1)*17 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 17
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 17, 16, fault.CompactCount, "Members", i); off < 0 {
 			return -1
@@ -402,14 +404,14 @@ func parseResponseGroupFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponseMemberFlexible(m, off, count, base); off < 0 {
 				return m.In("Members", i)
 			}
-			s = (*[12]uint32)(m.Index[at:])
+			s = (*[12]uint32)(m.Index[int(at) : int(at)+12])
 		}
 		s[9], s[10], s[11] = uint32(count), base, uint32(off)
 		if off > len(b)-4 {
 			return m.FailFixed(off, "AuthorizedOperations:4", i)
 		}
 		off += 4
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -426,26 +428,26 @@ func parseResponseMemberFlexible(m *view.Core, off, n int, at uint32) int {
 		size1 = 1
 	}
 	for i := range n {
-		s := (*[17]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[17]uint32)(m.Index[int(at) : int(at)+17])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "MemberId", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[2], s[3] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[2], off = uint32(off+1), off+int(b[off])
 			s[3] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactStringNullable, "InstanceId", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[4], s[5] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[4], off = uint32(off+1), off+int(b[off])
 			s[5] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[4:6]), off, fault.CompactStringNullable, "RackId", i); off < 0 {
@@ -455,23 +457,23 @@ func parseResponseMemberFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "MemberEpoch:4", i)
 		}
 		off += 4
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[6], off = uint32(off+1), off+int(b[off])
 			s[7] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[6:8]), off, fault.CompactString, "ClientId", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[8], off = uint32(off+1), off+int(b[off])
 			s[9] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[8:10]), off, fault.CompactString, "ClientHost", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 2
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "SubscribedTopicNames", i); off < 0 {
 			return -1
@@ -481,13 +483,13 @@ func parseResponseMemberFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = m.StringElements(off, count, base, fault.CompactString, "SubscribedTopicNames", i); off < 0 {
 				return -1
 			}
-			s = (*[17]uint32)(m.Index[at:])
+			s = (*[17]uint32)(m.Index[int(at) : int(at)+17])
 		}
 		s[10], s[11] = uint32(count), base
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[12], s[13] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[12], off = uint32(off+1), off+int(b[off])
 			s[13] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[12:14]), off, fault.CompactStringNullable, "SubscribedTopicRegex", i); off < 0 {
@@ -499,7 +501,7 @@ func parseResponseMemberFlexible(m *view.Core, off, n int, at uint32) int {
 		if off = parseResponseAssignmentFlexible(m, off, 1, base); off < 0 {
 			return m.InField("Assignment", i)
 		}
-		s = (*[17]uint32)(m.Index[at:])
+		s = (*[17]uint32)(m.Index[int(at) : int(at)+17])
 		s[14] = base
 		if off, base = m.One(off, 3, "TargetAssignment", i); off < 0 {
 			return -1
@@ -507,14 +509,14 @@ func parseResponseMemberFlexible(m *view.Core, off, n int, at uint32) int {
 		if off = parseResponseAssignmentFlexible(m, off, 1, base); off < 0 {
 			return m.InField("TargetAssignment", i)
 		}
-		s = (*[17]uint32)(m.Index[at:])
+		s = (*[17]uint32)(m.Index[int(at) : int(at)+17])
 		s[15] = base
 		s[16] = uint32(off)
 		if off > len(b)-size1 {
 			return m.FailFixed(off, "MemberType:1@1+", i)
 		}
 		off += size1
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -527,12 +529,12 @@ func parseResponseMemberFlexible(m *view.Core, off, n int, at uint32) int {
 func parseResponseAssignmentFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[3]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*19 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
+		s := (*[3]uint32)(m.Index[int(at) : int(at)+3])
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*19 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 19, fault.CompactCount, "TopicPartitions", i); off < 0 {
 			return -1
@@ -542,10 +544,10 @@ func parseResponseAssignmentFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
 				return m.In("TopicPartitions", i)
 			}
-			s = (*[3]uint32)(m.Index[at:])
+			s = (*[3]uint32)(m.Index[int(at) : int(at)+3])
 		}
 		s[0], s[1], s[2] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -558,25 +560,25 @@ func parseResponseAssignmentFlexible(m *view.Core, off, n int, at uint32) int {
 func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[5]uint32)(m.Index[at:])
+		s := (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		s[0] = uint32(off)
 		if off > len(b)-16 {
 			return m.FailFixed(off, "TopicId:16", i)
 		}
 		off += 16
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[1], off = uint32(off+1), off+int(b[off])
 			s[2] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[1:3]), off, fault.CompactString, "TopicName", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
 			s[3], off = uint32(off+1), off+1+(int(b[off])-1)*4
 			s[4] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[3:5]), off, 4, fault.CompactCount, "Partitions", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1

@@ -10,6 +10,7 @@ package consumergroupheartbeat
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -37,7 +38,8 @@ type Request struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Request) Parse(body []byte, version int16) error {
-	if version < 0 || version > 1 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 1 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("ConsumerGroupHeartbeatRequest", body, version, 0, 1); err != nil {
 			return err
 		}
@@ -158,14 +160,14 @@ func (l RequestTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTopics) At(i int) RequestTopic {
-	return RequestTopic{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}
+	return RequestTopic{view.Of(l.m), (*[3]uint32)(l.m.Entry(l.l, i, 3))}
 }
 
 // All iterates over the elements.
 func (l RequestTopics) All() iter.Seq[RequestTopic] {
 	return func(yield func(RequestTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTopic{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}) {
+			if !yield(RequestTopic{view.Of(l.m), (*[3]uint32)(l.m.Entry(l.l, i, 3))}) {
 				return
 			}
 		}
@@ -175,13 +177,13 @@ func (l RequestTopics) All() iter.Seq[RequestTopic] {
 func parseRequestFlexible(m *view.Core, s *[17]uint32) int {
 	b, v, count, base := m.Body, m.Version, 0, uint32(0)
 	off := 0
-	if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[0], off = uint32(off+1), off+int(b[off])
 		s[1] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "GroupId", -1); off < 0 {
 		return -1
 	}
-	if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[2], off = uint32(off+1), off+int(b[off])
 		s[3] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactString, "MemberId", -1); off < 0 {
@@ -191,19 +193,19 @@ func parseRequestFlexible(m *view.Core, s *[17]uint32) int {
 		return m.FailFixed(off, "MemberEpoch:4", -1)
 	}
 	off += 4
-	if off < len(b) && b[off] == 0 {
+	if uint(off) < uint(len(b)) && b[off] == 0 {
 		off++
 		s[4], s[5] = 0, uint32(off)
-	} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[4], off = uint32(off+1), off+int(b[off])
 		s[5] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[4:6]), off, fault.CompactStringNullable, "InstanceId", -1); off < 0 {
 		return -1
 	}
-	if off < len(b) && b[off] == 0 {
+	if uint(off) < uint(len(b)) && b[off] == 0 {
 		off++
 		s[6], s[7] = 0, uint32(off)
-	} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[6], off = uint32(off+1), off+int(b[off])
 		s[7] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[6:8]), off, fault.CompactStringNullable, "RackId", -1); off < 0 {
@@ -213,11 +215,11 @@ func parseRequestFlexible(m *view.Core, s *[17]uint32) int {
 		return m.FailFixed(off, "RebalanceTimeoutMs:4", -1)
 	}
 	off += 4
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 2
 		off++
-	} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) <= view.EmptyBase {
 		off, count, base = off+1, 0, uint32(b[off])
 	} else if off, count, base = m.Array(off, 2, 1, fault.CompactCountNullable, "SubscribedTopicNames", -1); off < 0 {
 		return -1
@@ -230,30 +232,30 @@ func parseRequestFlexible(m *view.Core, s *[17]uint32) int {
 	}
 	s[8], s[9] = uint32(count), base
 	if v >= 1 {
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[10], s[11] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[10], off = uint32(off+1), off+int(b[off])
 			s[11] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[10:12]), off, fault.CompactStringNullable, "SubscribedTopicRegex", -1); off < 0 {
 			return -1
 		}
 	}
-	if off < len(b) && b[off] == 0 {
+	if uint(off) < uint(len(b)) && b[off] == 0 {
 		off++
 		s[12], s[13] = 0, uint32(off)
-	} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[12], off = uint32(off+1), off+int(b[off])
 		s[13] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[12:14]), off, fault.CompactStringNullable, "ServerAssignor", -1); off < 0 {
 		return -1
 	}
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*18 < len(b)-off && m.Next+(int(b[off])-1)*3 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*18 < len(b)-off && m.Next+(int(b[off])-1)*3 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 3
 		off++
-	} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) <= view.EmptyBase {
 		off, count, base = off+1, 0, uint32(b[off])
 	} else if off, count, base = m.Array(off, 3, 18, fault.CompactCountNullable, "TopicPartitions", -1); off < 0 {
 		return -1
@@ -271,13 +273,13 @@ func parseRequestFlexible(m *view.Core, s *[17]uint32) int {
 func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[3]uint32)(m.Index[at:])
+		s := (*[3]uint32)(m.Index[int(at) : int(at)+3])
 		s[0] = uint32(off)
 		if off > len(b)-16 {
 			return m.FailFixed(off, "TopicId:16", i)
 		}
 		off += 16
-		if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
 			s[1], off = uint32(off+1), off+1+(int(b[off])-1)*4
 			s[2] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[1:3]), off, 4, fault.CompactCount, "Partitions", i); off < 0 {
@@ -286,7 +288,7 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 		if s[1] != view.NullBase {
 			m.Cost += int64(s[2]-s[1]) * (view.LeastCost / 4)
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1

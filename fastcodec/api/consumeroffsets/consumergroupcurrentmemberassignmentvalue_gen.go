@@ -4,6 +4,7 @@ package consumeroffsets
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -26,7 +27,8 @@ type ConsumerGroupCurrentMemberAssignmentValue struct {
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 // The body isn't a whole value: use [Record.Parse] for a record.
 func (m *ConsumerGroupCurrentMemberAssignmentValue) Parse(body []byte, version int16) error {
-	if version != 0 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version != 0 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("ConsumerGroupCurrentMemberAssignmentValue", body, version, 0, 0); err != nil {
 			return err
 		}
@@ -149,14 +151,14 @@ func (l ConsumerGroupCurrentMemberAssignmentValueTopicPartitions) IsNull() bool 
 
 // At returns element i. It panics if i is out of range.
 func (l ConsumerGroupCurrentMemberAssignmentValueTopicPartitions) At(i int) ConsumerGroupCurrentMemberAssignmentValueTopicPartition {
-	return ConsumerGroupCurrentMemberAssignmentValueTopicPartition{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return ConsumerGroupCurrentMemberAssignmentValueTopicPartition{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}
 }
 
 // All iterates over the elements.
 func (l ConsumerGroupCurrentMemberAssignmentValueTopicPartitions) All() iter.Seq[ConsumerGroupCurrentMemberAssignmentValueTopicPartition] {
 	return func(yield func(ConsumerGroupCurrentMemberAssignmentValueTopicPartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ConsumerGroupCurrentMemberAssignmentValueTopicPartition{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(ConsumerGroupCurrentMemberAssignmentValueTopicPartition{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}) {
 				return
 			}
 		}
@@ -170,11 +172,11 @@ func parseConsumerGroupCurrentMemberAssignmentValueFlexible(m *view.Core, s *[5]
 		return m.FailFixed(off, "MemberEpoch:4 PreviousMemberEpoch:4 State:1", -1)
 	}
 	off += 9
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*18 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*18 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 18, fault.CompactCount, "AssignedPartitions", -1); off < 0 {
 		return -1
@@ -186,11 +188,11 @@ func parseConsumerGroupCurrentMemberAssignmentValueFlexible(m *view.Core, s *[5]
 		}
 	}
 	s[0], s[1] = uint32(count), base
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*18 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*18 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 18, fault.CompactCount, "PartitionsPendingRevocation", -1); off < 0 {
 		return -1
@@ -208,26 +210,26 @@ func parseConsumerGroupCurrentMemberAssignmentValueFlexible(m *view.Core, s *[5]
 func parseConsumerGroupCurrentMemberAssignmentValueTopicPartitionFlexible(m *view.Core, off, n int, at uint32) int {
 	b, base := m.Body, uint32(0)
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		s[0] = uint32(off)
 		if off > len(b)-16 {
 			return m.FailFixed(off, "TopicId:16", i)
 		}
 		off += 16
-		if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
 			s[1], off = uint32(off+1), off+1+(int(b[off])-1)*4
 			s[2] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[1:3]), off, 4, fault.CompactCount, "Partitions", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[3] = 0
 		} else {
 			if off, base = tagsConsumerGroupCurrentMemberAssignmentValueTopicPartition(m, off, i); off < 0 {
 				return -1
 			}
-			s = (*[4]uint32)(m.Index[at:])
+			s = (*[4]uint32)(m.Index[int(at) : int(at)+4])
 			s[3] = base
 		}
 		at += 4
@@ -251,10 +253,10 @@ func tagsConsumerGroupCurrentMemberAssignmentValueTopicPartition(m *view.Core, o
 			}
 			t := (*[2]uint32)(m.Index[block:])
 			off = at
-			if off < len(b) && b[off] == 0 {
+			if uint(off) < uint(len(b)) && b[off] == 0 {
 				off++
 				t[0], t[1] = 0, uint32(off)
-			} else if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
+			} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
 				t[0], off = uint32(off+1), off+1+(int(b[off])-1)*4
 				t[1] = uint32(off)
 			} else if off = m.Numbers((*[2]uint32)(t[0:2]), off, 4, fault.CompactCountNullable, "AssignmentEpochs", i); off < 0 {

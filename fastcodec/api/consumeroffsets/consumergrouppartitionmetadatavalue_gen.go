@@ -4,6 +4,7 @@ package consumeroffsets
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -23,7 +24,8 @@ type ConsumerGroupPartitionMetadataValue struct {
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 // The body isn't a whole value: use [Record.Parse] for a record.
 func (m *ConsumerGroupPartitionMetadataValue) Parse(body []byte, version int16) error {
-	if version != 0 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version != 0 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("ConsumerGroupPartitionMetadataValue", body, version, 0, 0); err != nil {
 			return err
 		}
@@ -136,14 +138,14 @@ func (l ConsumerGroupPartitionMetadataValueTopics) IsNull() bool { return l.l.Is
 
 // At returns element i. It panics if i is out of range.
 func (l ConsumerGroupPartitionMetadataValueTopics) At(i int) ConsumerGroupPartitionMetadataValueTopic {
-	return ConsumerGroupPartitionMetadataValueTopic{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
+	return ConsumerGroupPartitionMetadataValueTopic{view.Of(l.m), (*[6]uint32)(l.m.Entry(l.l, i, 6))}
 }
 
 // All iterates over the elements.
 func (l ConsumerGroupPartitionMetadataValueTopics) All() iter.Seq[ConsumerGroupPartitionMetadataValueTopic] {
 	return func(yield func(ConsumerGroupPartitionMetadataValueTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ConsumerGroupPartitionMetadataValueTopic{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
+			if !yield(ConsumerGroupPartitionMetadataValueTopic{view.Of(l.m), (*[6]uint32)(l.m.Entry(l.l, i, 6))}) {
 				return
 			}
 		}
@@ -200,14 +202,14 @@ func (l ConsumerGroupPartitionMetadataValuePartitions) IsNull() bool { return l.
 
 // At returns element i. It panics if i is out of range.
 func (l ConsumerGroupPartitionMetadataValuePartitions) At(i int) ConsumerGroupPartitionMetadataValuePartition {
-	return ConsumerGroupPartitionMetadataValuePartition{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):]), l.topic}
+	return ConsumerGroupPartitionMetadataValuePartition{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4)), l.topic}
 }
 
 // All iterates over the elements.
 func (l ConsumerGroupPartitionMetadataValuePartitions) All() iter.Seq[ConsumerGroupPartitionMetadataValuePartition] {
 	return func(yield func(ConsumerGroupPartitionMetadataValuePartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ConsumerGroupPartitionMetadataValuePartition{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):]), l.topic}) {
+			if !yield(ConsumerGroupPartitionMetadataValuePartition{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4)), l.topic}) {
 				return
 			}
 		}
@@ -217,11 +219,11 @@ func (l ConsumerGroupPartitionMetadataValuePartitions) All() iter.Seq[ConsumerGr
 func parseConsumerGroupPartitionMetadataValueFlexible(m *view.Core, s *[3]uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	off := 0
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*23 < len(b)-off && m.Next+(int(b[off])-1)*6 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*23 < len(b)-off && m.Next+(int(b[off])-1)*6 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 6
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 6, 23, fault.CompactCount, "Topics", -1); off < 0 {
 		return -1
@@ -239,13 +241,13 @@ func parseConsumerGroupPartitionMetadataValueFlexible(m *view.Core, s *[3]uint32
 func parseConsumerGroupPartitionMetadataValueTopicFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[6]uint32)(m.Index[at:])
+		s := (*[6]uint32)(m.Index[int(at) : int(at)+6])
 		s[0] = uint32(off)
 		if off > len(b)-16 {
 			return m.FailFixed(off, "TopicId:16", i)
 		}
 		off += 16
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[1], off = uint32(off+1), off+int(b[off])
 			s[2] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[1:3]), off, fault.CompactString, "TopicName", i); off < 0 {
@@ -255,11 +257,11 @@ func parseConsumerGroupPartitionMetadataValueTopicFlexible(m *view.Core, off, n 
 			return m.FailFixed(off, "NumPartitions:4", i)
 		}
 		off += 4
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*6 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*6 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 6, fault.CompactCount, "PartitionMetadata", i); off < 0 {
 			return -1
@@ -269,10 +271,10 @@ func parseConsumerGroupPartitionMetadataValueTopicFlexible(m *view.Core, off, n 
 			if off = parseConsumerGroupPartitionMetadataValuePartitionFlexible(m, off, count, base); off < 0 {
 				return m.In("PartitionMetadata", i)
 			}
-			s = (*[6]uint32)(m.Index[at:])
+			s = (*[6]uint32)(m.Index[int(at) : int(at)+6])
 		}
 		s[3], s[4], s[5] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -285,17 +287,17 @@ func parseConsumerGroupPartitionMetadataValueTopicFlexible(m *view.Core, off, n 
 func parseConsumerGroupPartitionMetadataValuePartitionFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		s[0] = uint32(off)
 		if off > len(b)-4 {
 			return m.FailFixed(off, "Partition:4", i)
 		}
 		off += 4
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 2
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "Racks", i); off < 0 {
 			return -1
@@ -305,10 +307,10 @@ func parseConsumerGroupPartitionMetadataValuePartitionFlexible(m *view.Core, off
 			if off = m.StringElements(off, count, base, fault.CompactString, "Racks", i); off < 0 {
 				return -1
 			}
-			s = (*[4]uint32)(m.Index[at:])
+			s = (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		}
 		s[1], s[2], s[3] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1

@@ -4,6 +4,7 @@ package consumeroffsets
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -23,7 +24,8 @@ type ConsumerGroupTargetAssignmentMemberValue struct {
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 // The body isn't a whole value: use [Record.Parse] for a record.
 func (m *ConsumerGroupTargetAssignmentMemberValue) Parse(body []byte, version int16) error {
-	if version != 0 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version != 0 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("ConsumerGroupTargetAssignmentMemberValue", body, version, 0, 0); err != nil {
 			return err
 		}
@@ -111,14 +113,14 @@ func (l ConsumerGroupTargetAssignmentMemberValueTopics) IsNull() bool { return l
 
 // At returns element i. It panics if i is out of range.
 func (l ConsumerGroupTargetAssignmentMemberValueTopics) At(i int) ConsumerGroupTargetAssignmentMemberValueTopic {
-	return ConsumerGroupTargetAssignmentMemberValueTopic{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}
+	return ConsumerGroupTargetAssignmentMemberValueTopic{view.Of(l.m), (*[3]uint32)(l.m.Entry(l.l, i, 3))}
 }
 
 // All iterates over the elements.
 func (l ConsumerGroupTargetAssignmentMemberValueTopics) All() iter.Seq[ConsumerGroupTargetAssignmentMemberValueTopic] {
 	return func(yield func(ConsumerGroupTargetAssignmentMemberValueTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ConsumerGroupTargetAssignmentMemberValueTopic{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}) {
+			if !yield(ConsumerGroupTargetAssignmentMemberValueTopic{view.Of(l.m), (*[3]uint32)(l.m.Entry(l.l, i, 3))}) {
 				return
 			}
 		}
@@ -128,11 +130,11 @@ func (l ConsumerGroupTargetAssignmentMemberValueTopics) All() iter.Seq[ConsumerG
 func parseConsumerGroupTargetAssignmentMemberValueFlexible(m *view.Core, s *[3]uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	off := 0
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*18 < len(b)-off && m.Next+(int(b[off])-1)*3 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*18 < len(b)-off && m.Next+(int(b[off])-1)*3 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 3
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 3, 18, fault.CompactCount, "TopicPartitions", -1); off < 0 {
 		return -1
@@ -150,19 +152,19 @@ func parseConsumerGroupTargetAssignmentMemberValueFlexible(m *view.Core, s *[3]u
 func parseConsumerGroupTargetAssignmentMemberValueTopicFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[3]uint32)(m.Index[at:])
+		s := (*[3]uint32)(m.Index[int(at) : int(at)+3])
 		s[0] = uint32(off)
 		if off > len(b)-16 {
 			return m.FailFixed(off, "TopicId:16", i)
 		}
 		off += 16
-		if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
 			s[1], off = uint32(off+1), off+1+(int(b[off])-1)*4
 			s[2] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[1:3]), off, 4, fault.CompactCount, "Partitions", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1

@@ -3,6 +3,8 @@
 package consumeroffsets
 
 import (
+	"math"
+
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
@@ -21,7 +23,8 @@ type ConsumerGroupTargetAssignmentMetadataValue struct {
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 // The body isn't a whole value: use [Record.Parse] for a record.
 func (m *ConsumerGroupTargetAssignmentMetadataValue) Parse(body []byte, version int16) error {
-	if version != 0 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version != 0 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("ConsumerGroupTargetAssignmentMetadataValue", body, version, 0, 0); err != nil {
 			return err
 		}
@@ -87,7 +90,7 @@ func parseConsumerGroupTargetAssignmentMetadataValueFlexible(m *view.Core, s *[1
 		return m.FailFixed(off, "AssignmentEpoch:4", -1)
 	}
 	off += 4
-	if off < len(b) && b[off] == 0 {
+	if uint(off) < uint(len(b)) && b[off] == 0 {
 		off++
 		s[0] = 0
 	} else {

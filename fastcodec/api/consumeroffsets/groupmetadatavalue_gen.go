@@ -4,6 +4,7 @@ package consumeroffsets
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -27,7 +28,8 @@ type GroupMetadataValue struct {
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 // The body isn't a whole value: use [Record.Parse] for a record.
 func (m *GroupMetadataValue) Parse(body []byte, version int16) error {
-	if version < 0 || version > 4 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 4 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("GroupMetadataValue", body, version, 0, 4); err != nil {
 			return err
 		}
@@ -178,14 +180,14 @@ func (l GroupMetadataValueMembers) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l GroupMetadataValueMembers) At(i int) GroupMetadataValueMember {
-	return GroupMetadataValueMember{view.Of(l.m), (*[12]uint32)(l.m.Index[l.l.Entry(i, 12):])}
+	return GroupMetadataValueMember{view.Of(l.m), (*[12]uint32)(l.m.Entry(l.l, i, 12))}
 }
 
 // All iterates over the elements.
 func (l GroupMetadataValueMembers) All() iter.Seq[GroupMetadataValueMember] {
 	return func(yield func(GroupMetadataValueMember) bool) {
 		for i := range int(l.l.N) {
-			if !yield(GroupMetadataValueMember{view.Of(l.m), (*[12]uint32)(l.m.Index[l.l.Entry(i, 12):])}) {
+			if !yield(GroupMetadataValueMember{view.Of(l.m), (*[12]uint32)(l.m.Entry(l.l, i, 12))}) {
 				return
 			}
 		}
@@ -195,7 +197,7 @@ func (l GroupMetadataValueMembers) All() iter.Seq[GroupMetadataValueMember] {
 func parseGroupMetadataValueFlexible(m *view.Core, s *[9]uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	off := 0
-	if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[0], off = uint32(off+1), off+int(b[off])
 		s[1] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "protocolType", -1); off < 0 {
@@ -205,19 +207,19 @@ func parseGroupMetadataValueFlexible(m *view.Core, s *[9]uint32) int {
 		return m.FailFixed(off, "generation:4", -1)
 	}
 	off += 4
-	if off < len(b) && b[off] == 0 {
+	if uint(off) < uint(len(b)) && b[off] == 0 {
 		off++
 		s[2], s[3] = 0, uint32(off)
-	} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[2], off = uint32(off+1), off+int(b[off])
 		s[3] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactStringNullable, "protocol", -1); off < 0 {
 		return -1
 	}
-	if off < len(b) && b[off] == 0 {
+	if uint(off) < uint(len(b)) && b[off] == 0 {
 		off++
 		s[4], s[5] = 0, uint32(off)
-	} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[4], off = uint32(off+1), off+int(b[off])
 		s[5] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[4:6]), off, fault.CompactStringNullable, "leader", -1); off < 0 {
@@ -227,11 +229,11 @@ func parseGroupMetadataValueFlexible(m *view.Core, s *[9]uint32) int {
 		return m.FailFixed(off, "currentStateTimestamp:8", -1)
 	}
 	off += 8
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*15 < len(b)-off && m.Next+(int(b[off])-1)*12 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*15 < len(b)-off && m.Next+(int(b[off])-1)*12 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 12
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 12, 15, fault.CompactCount, "members", -1); off < 0 {
 		return -1
@@ -307,29 +309,29 @@ func parseGroupMetadataValueLegacy(m *view.Core, s *[9]uint32) int {
 func parseGroupMetadataValueMemberFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[12]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[12]uint32)(m.Index[int(at) : int(at)+12])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "memberId", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[2], s[3] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[2], off = uint32(off+1), off+int(b[off])
 			s[3] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactStringNullable, "groupInstanceId", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[4], off = uint32(off+1), off+int(b[off])
 			s[5] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[4:6]), off, fault.CompactString, "clientId", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[6], off = uint32(off+1), off+int(b[off])
 			s[7] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[6:8]), off, fault.CompactString, "clientHost", i); off < 0 {
@@ -339,7 +341,7 @@ func parseGroupMetadataValueMemberFlexible(m *view.Core, off, n int, at uint32) 
 			return m.FailFixed(off, "rebalanceTimeout:4 sessionTimeout:4", i)
 		}
 		off += 8
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[8], off = uint32(off+1), off+int(b[off])
 			s[9] = uint32(off)
 		} else if n := view.TwoByte(b, off); n > 0 && n < len(b)-off {
@@ -348,7 +350,7 @@ func parseGroupMetadataValueMemberFlexible(m *view.Core, off, n int, at uint32) 
 		} else if off = m.Span((*[2]uint32)(s[8:10]), off, fault.CompactBytes, "subscription", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[10], off = uint32(off+1), off+int(b[off])
 			s[11] = uint32(off)
 		} else if n := view.TwoByte(b, off); n > 0 && n < len(b)-off {
@@ -357,7 +359,7 @@ func parseGroupMetadataValueMemberFlexible(m *view.Core, off, n int, at uint32) 
 		} else if off = m.Span((*[2]uint32)(s[10:12]), off, fault.CompactBytes, "assignment", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -374,7 +376,7 @@ func parseGroupMetadataValueMemberLegacy(m *view.Core, off, n int, at uint32) in
 		size1 = 8
 	}
 	for i := range n {
-		s := (*[12]uint32)(m.Index[at:])
+		s := (*[12]uint32)(m.Index[int(at) : int(at)+12])
 		if off <= len(b)-2 && uint(view.Int16(b, off)) <= uint(len(b)-2-off) {
 			s[0], off = uint32(off+2), off+2+view.Int16(b, off)
 			s[1] = uint32(off)

@@ -3,6 +3,8 @@
 package consumeroffsets
 
 import (
+	"math"
+
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
@@ -22,7 +24,8 @@ type LegacyOffsetCommitKey struct {
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 // The body isn't a whole key: use [Record.Parse] for a record.
 func (m *LegacyOffsetCommitKey) Parse(body []byte, version int16) error {
-	if version != 0 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version != 0 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("LegacyOffsetCommitKey", body, version, 0, 0); err != nil {
 			return err
 		}

@@ -3,6 +3,8 @@
 package consumeroffsets
 
 import (
+	"math"
+
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
@@ -25,7 +27,8 @@ type OffsetCommitValue struct {
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 // The body isn't a whole value: use [Record.Parse] for a record.
 func (m *OffsetCommitValue) Parse(body []byte, version int16) error {
-	if version < 0 || version > 4 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 4 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("OffsetCommitValue", body, version, 0, 4); err != nil {
 			return err
 		}
@@ -114,7 +117,7 @@ func parseOffsetCommitValueFlexible(m *view.Core, s *[3]uint32) int {
 		return m.FailFixed(off, "offset:8 leaderEpoch:4", -1)
 	}
 	off += 12
-	if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[0], off = uint32(off+1), off+int(b[off])
 		s[1] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "metadata", -1); off < 0 {
@@ -124,7 +127,7 @@ func parseOffsetCommitValueFlexible(m *view.Core, s *[3]uint32) int {
 		return m.FailFixed(off, "commitTimestamp:8", -1)
 	}
 	off += 8
-	if off < len(b) && b[off] == 0 {
+	if uint(off) < uint(len(b)) && b[off] == 0 {
 		off++
 		s[2] = 0
 	} else {

@@ -4,6 +4,7 @@ package consumerprotocol
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -28,7 +29,8 @@ type Subscription struct {
 // Groups carry the body with an int16 version in front: use
 // [Subscription.ParseVersioned] for those bytes.
 func (m *Subscription) Parse(body []byte, version int16) error {
-	if version < 0 || version > 3 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 3 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("ConsumerProtocolSubscription", body, version, 0, 3); err != nil {
 			return err
 		}
@@ -135,14 +137,14 @@ func (l SubscriptionOwnedPartitions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l SubscriptionOwnedPartitions) At(i int) SubscriptionOwnedPartition {
-	return SubscriptionOwnedPartition{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return SubscriptionOwnedPartition{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}
 }
 
 // All iterates over the elements.
 func (l SubscriptionOwnedPartitions) All() iter.Seq[SubscriptionOwnedPartition] {
 	return func(yield func(SubscriptionOwnedPartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(SubscriptionOwnedPartition{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(SubscriptionOwnedPartition{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}) {
 				return
 			}
 		}
@@ -222,7 +224,7 @@ func parseSubscriptionLegacy(m *view.Core, s *[9]uint32) int {
 func parseSubscriptionOwnedPartitionLegacy(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		if off <= len(b)-2 && uint(view.Int16(b, off)) <= uint(len(b)-2-off) {
 			s[0], off = uint32(off+2), off+2+view.Int16(b, off)
 			s[1] = uint32(off)

@@ -10,6 +10,7 @@ package createdelegationtoken
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -30,7 +31,8 @@ type Request struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Request) Parse(body []byte, version int16) error {
-	if version < 0 || version > 3 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 3 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("CreateDelegationTokenRequest", body, version, 0, 3); err != nil {
 			return err
 		}
@@ -133,14 +135,14 @@ func (l RequestRenewers) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestRenewers) At(i int) RequestRenewer {
-	return RequestRenewer{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return RequestRenewer{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}
 }
 
 // All iterates over the elements.
 func (l RequestRenewers) All() iter.Seq[RequestRenewer] {
 	return func(yield func(RequestRenewer) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestRenewer{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(RequestRenewer{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}) {
 				return
 			}
 		}
@@ -151,10 +153,10 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 	b, v, count, base := m.Body, m.Version, 0, uint32(0)
 	off := 0
 	if v >= 3 {
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[0], s[1] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactStringNullable, "OwnerPrincipalType", -1); off < 0 {
@@ -162,21 +164,21 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 		}
 	}
 	if v >= 3 {
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[2], s[3] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[2], off = uint32(off+1), off+int(b[off])
 			s[3] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactStringNullable, "OwnerPrincipalName", -1); off < 0 {
 			return -1
 		}
 	}
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "Renewers", -1); off < 0 {
 		return -1
@@ -224,20 +226,20 @@ func parseRequestLegacy(m *view.Core, s *[7]uint32) int {
 func parseRequestRenewerFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "PrincipalType", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[2], off = uint32(off+1), off+int(b[off])
 			s[3] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactString, "PrincipalName", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -250,7 +252,7 @@ func parseRequestRenewerFlexible(m *view.Core, off, n int, at uint32) int {
 func parseRequestRenewerLegacy(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		if off <= len(b)-2 && uint(view.Int16(b, off)) <= uint(len(b)-2-off) {
 			s[0], off = uint32(off+2), off+2+view.Int16(b, off)
 			s[1] = uint32(off)

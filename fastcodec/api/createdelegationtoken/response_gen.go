@@ -3,6 +3,8 @@
 package createdelegationtoken
 
 import (
+	"math"
+
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
@@ -29,7 +31,8 @@ type Response struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Response) Parse(body []byte, version int16) error {
-	if version < 0 || version > 3 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 3 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("CreateDelegationTokenResponse", body, version, 0, 3); err != nil {
 			return err
 		}
@@ -127,20 +130,20 @@ func parseResponseFlexible(m *view.Core, s *[12]uint32) int {
 		return m.FailFixed(off, "ErrorCode:2", -1)
 	}
 	off += 2
-	if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[0], off = uint32(off+1), off+int(b[off])
 		s[1] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "PrincipalType", -1); off < 0 {
 		return -1
 	}
-	if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[2], off = uint32(off+1), off+int(b[off])
 		s[3] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactString, "PrincipalName", -1); off < 0 {
 		return -1
 	}
 	if v >= 3 {
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[4], off = uint32(off+1), off+int(b[off])
 			s[5] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[4:6]), off, fault.CompactString, "TokenRequesterPrincipalType", -1); off < 0 {
@@ -148,7 +151,7 @@ func parseResponseFlexible(m *view.Core, s *[12]uint32) int {
 		}
 	}
 	if v >= 3 {
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[6], off = uint32(off+1), off+int(b[off])
 			s[7] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[6:8]), off, fault.CompactString, "TokenRequesterPrincipalName", -1); off < 0 {
@@ -161,13 +164,13 @@ func parseResponseFlexible(m *view.Core, s *[12]uint32) int {
 		return m.FailFixed(off, "IssueTimestampMs:8 ExpiryTimestampMs:8 MaxTimestampMs:8", -1)
 	}
 	off += 24
-	if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[8], off = uint32(off+1), off+int(b[off])
 		s[9] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[8:10]), off, fault.CompactString, "TokenId", -1); off < 0 {
 		return -1
 	}
-	if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[10], off = uint32(off+1), off+int(b[off])
 		s[11] = uint32(off)
 	} else if n := view.TwoByte(b, off); n > 0 && n < len(b)-off {

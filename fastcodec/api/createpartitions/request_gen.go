@@ -9,6 +9,7 @@ package createpartitions
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -28,7 +29,8 @@ type Request struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Request) Parse(body []byte, version int16) error {
-	if version < 0 || version > 3 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 3 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("CreatePartitionsRequest", body, version, 0, 3); err != nil {
 			return err
 		}
@@ -122,14 +124,14 @@ func (l RequestTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTopics) At(i int) RequestTopic {
-	return RequestTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return RequestTopic{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}
 }
 
 // All iterates over the elements.
 func (l RequestTopics) All() iter.Seq[RequestTopic] {
 	return func(yield func(RequestTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(RequestTopic{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}) {
 				return
 			}
 		}
@@ -167,14 +169,14 @@ func (l RequestAssignments) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestAssignments) At(i int) RequestAssignment {
-	return RequestAssignment{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
+	return RequestAssignment{view.Of(l.m), (*[2]uint32)(l.m.Entry(l.l, i, 2))}
 }
 
 // All iterates over the elements.
 func (l RequestAssignments) All() iter.Seq[RequestAssignment] {
 	return func(yield func(RequestAssignment) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestAssignment{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
+			if !yield(RequestAssignment{view.Of(l.m), (*[2]uint32)(l.m.Entry(l.l, i, 2))}) {
 				return
 			}
 		}
@@ -184,11 +186,11 @@ func (l RequestAssignments) All() iter.Seq[RequestAssignment] {
 func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	off := 0
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*7 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*7 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 7, fault.CompactCount, "Topics", -1); off < 0 {
 		return -1
@@ -236,8 +238,8 @@ func parseRequestLegacy(m *view.Core, s *[3]uint32) int {
 func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[5]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[5]uint32)(m.Index[int(at) : int(at)+5])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "Name", i); off < 0 {
@@ -247,11 +249,11 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "Count:4", i)
 		}
 		off += 4
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*2 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*2 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 2
 			off++
-		} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) <= view.EmptyBase {
 			off, count, base = off+1, 0, uint32(b[off])
 		} else if off, count, base = m.Array(off, 2, 2, fault.CompactCountNullable, "Assignments", i); off < 0 {
 			return -1
@@ -261,10 +263,10 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseRequestAssignmentFlexible(m, off, count, base); off < 0 {
 				return m.In("Assignments", i)
 			}
-			s = (*[5]uint32)(m.Index[at:])
+			s = (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		}
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -277,7 +279,7 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 func parseRequestTopicLegacy(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[5]uint32)(m.Index[at:])
+		s := (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		if off <= len(b)-2 && uint(view.Int16(b, off)) <= uint(len(b)-2-off) {
 			s[0], off = uint32(off+2), off+2+view.Int16(b, off)
 			s[1] = uint32(off)
@@ -302,7 +304,7 @@ func parseRequestTopicLegacy(m *view.Core, off, n int, at uint32) int {
 			if off = parseRequestAssignmentLegacy(m, off, count, base); off < 0 {
 				return m.In("Assignments", i)
 			}
-			s = (*[5]uint32)(m.Index[at:])
+			s = (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		}
 		s[2], s[3] = uint32(count), base
 		at += 5
@@ -313,14 +315,14 @@ func parseRequestTopicLegacy(m *view.Core, off, n int, at uint32) int {
 func parseRequestAssignmentFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[2]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
+		s := (*[2]uint32)(m.Index[int(at) : int(at)+2])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
 			s[0], off = uint32(off+1), off+1+(int(b[off])-1)*4
 			s[1] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[0:2]), off, 4, fault.CompactCount, "BrokerIds", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -333,7 +335,7 @@ func parseRequestAssignmentFlexible(m *view.Core, off, n int, at uint32) int {
 func parseRequestAssignmentLegacy(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[2]uint32)(m.Index[at:])
+		s := (*[2]uint32)(m.Index[int(at) : int(at)+2])
 		if off <= len(b)-4 && uint(view.Int32(b, off)) <= uint(len(b)-4-off)/4 {
 			s[0], off = uint32(off+4), off+4+view.Int32(b, off)*4
 			s[1] = uint32(off)

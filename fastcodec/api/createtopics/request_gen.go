@@ -9,6 +9,7 @@ package createtopics
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -28,7 +29,8 @@ type Request struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Request) Parse(body []byte, version int16) error {
-	if version < 0 || version > 7 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 7 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("CreateTopicsRequest", body, version, 0, 7); err != nil {
 			return err
 		}
@@ -158,14 +160,14 @@ func (l RequestTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTopics) At(i int) RequestTopic {
-	return RequestTopic{view.Of(l.m), (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):])}
+	return RequestTopic{view.Of(l.m), (*[7]uint32)(l.m.Entry(l.l, i, 7))}
 }
 
 // All iterates over the elements.
 func (l RequestTopics) All() iter.Seq[RequestTopic] {
 	return func(yield func(RequestTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTopic{view.Of(l.m), (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):])}) {
+			if !yield(RequestTopic{view.Of(l.m), (*[7]uint32)(l.m.Entry(l.l, i, 7))}) {
 				return
 			}
 		}
@@ -213,14 +215,14 @@ func (l RequestPartitions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestPartitions) At(i int) RequestPartition {
-	return RequestPartition{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):]), l.topic}
+	return RequestPartition{view.Of(l.m), (*[3]uint32)(l.m.Entry(l.l, i, 3)), l.topic}
 }
 
 // All iterates over the elements.
 func (l RequestPartitions) All() iter.Seq[RequestPartition] {
 	return func(yield func(RequestPartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestPartition{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):]), l.topic}) {
+			if !yield(RequestPartition{view.Of(l.m), (*[3]uint32)(l.m.Entry(l.l, i, 3)), l.topic}) {
 				return
 			}
 		}
@@ -259,14 +261,14 @@ func (l RequestConfigs) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestConfigs) At(i int) RequestConfig {
-	return RequestConfig{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return RequestConfig{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}
 }
 
 // All iterates over the elements.
 func (l RequestConfigs) All() iter.Seq[RequestConfig] {
 	return func(yield func(RequestConfig) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestConfig{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(RequestConfig{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}) {
 				return
 			}
 		}
@@ -276,11 +278,11 @@ func (l RequestConfigs) All() iter.Seq[RequestConfig] {
 func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	off := 0
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*10 < len(b)-off && m.Next+(int(b[off])-1)*7 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*10 < len(b)-off && m.Next+(int(b[off])-1)*7 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 7
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 7, 10, fault.CompactCount, "Topics", -1); off < 0 {
 		return -1
@@ -332,8 +334,8 @@ func parseRequestLegacy(m *view.Core, s *[3]uint32) int {
 func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[7]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[7]uint32)(m.Index[int(at) : int(at)+7])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "Name", i); off < 0 {
@@ -343,11 +345,11 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "NumPartitions:4 ReplicationFactor:2", i)
 		}
 		off += 6
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*6 < len(b)-off && m.Next+(int(b[off])-1)*3 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*6 < len(b)-off && m.Next+(int(b[off])-1)*3 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 3
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 3, 6, fault.CompactCount, "Assignments", i); off < 0 {
 			return -1
@@ -357,14 +359,14 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseRequestPartitionFlexible(m, off, count, base); off < 0 {
 				return m.In("Assignments", i)
 			}
-			s = (*[7]uint32)(m.Index[at:])
+			s = (*[7]uint32)(m.Index[int(at) : int(at)+7])
 		}
 		s[2], s[3] = uint32(count), base
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "Configs", i); off < 0 {
 			return -1
@@ -374,10 +376,10 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseRequestConfigFlexible(m, off, count, base); off < 0 {
 				return m.In("Configs", i)
 			}
-			s = (*[7]uint32)(m.Index[at:])
+			s = (*[7]uint32)(m.Index[int(at) : int(at)+7])
 		}
 		s[4], s[5], s[6] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -390,7 +392,7 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 func parseRequestTopicLegacy(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[7]uint32)(m.Index[at:])
+		s := (*[7]uint32)(m.Index[int(at) : int(at)+7])
 		if off <= len(b)-2 && uint(view.Int16(b, off)) <= uint(len(b)-2-off) {
 			s[0], off = uint32(off+2), off+2+view.Int16(b, off)
 			s[1] = uint32(off)
@@ -415,7 +417,7 @@ func parseRequestTopicLegacy(m *view.Core, off, n int, at uint32) int {
 			if off = parseRequestPartitionLegacy(m, off, count, base); off < 0 {
 				return m.In("Assignments", i)
 			}
-			s = (*[7]uint32)(m.Index[at:])
+			s = (*[7]uint32)(m.Index[int(at) : int(at)+7])
 		}
 		s[2], s[3] = uint32(count), base
 		if off <= len(b)-4 && uint(view.Int32(b, off))-1 < 1<<16 && view.Int32(b, off)*4 <= len(b)-4-off && m.Next+view.Int32(b, off)*4 <= len(m.Index) {
@@ -432,7 +434,7 @@ func parseRequestTopicLegacy(m *view.Core, off, n int, at uint32) int {
 			if off = parseRequestConfigLegacy(m, off, count, base); off < 0 {
 				return m.In("Configs", i)
 			}
-			s = (*[7]uint32)(m.Index[at:])
+			s = (*[7]uint32)(m.Index[int(at) : int(at)+7])
 		}
 		s[4], s[5] = uint32(count), base
 		at += 7
@@ -443,19 +445,19 @@ func parseRequestTopicLegacy(m *view.Core, off, n int, at uint32) int {
 func parseRequestPartitionFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[3]uint32)(m.Index[at:])
+		s := (*[3]uint32)(m.Index[int(at) : int(at)+3])
 		s[0] = uint32(off)
 		if off > len(b)-4 {
 			return m.FailFixed(off, "PartitionIndex:4", i)
 		}
 		off += 4
-		if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
 			s[1], off = uint32(off+1), off+1+(int(b[off])-1)*4
 			s[2] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[1:3]), off, 4, fault.CompactCount, "BrokerIds", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -468,7 +470,7 @@ func parseRequestPartitionFlexible(m *view.Core, off, n int, at uint32) int {
 func parseRequestPartitionLegacy(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[3]uint32)(m.Index[at:])
+		s := (*[3]uint32)(m.Index[int(at) : int(at)+3])
 		s[0] = uint32(off)
 		if off > len(b)-4 {
 			return m.FailFixed(off, "PartitionIndex:4", i)
@@ -488,23 +490,23 @@ func parseRequestPartitionLegacy(m *view.Core, off, n int, at uint32) int {
 func parseRequestConfigFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "Name", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[2], s[3] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[2], off = uint32(off+1), off+int(b[off])
 			s[3] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactStringNullable, "Value", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -517,7 +519,7 @@ func parseRequestConfigFlexible(m *view.Core, off, n int, at uint32) int {
 func parseRequestConfigLegacy(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		if off <= len(b)-2 && uint(view.Int16(b, off)) <= uint(len(b)-2-off) {
 			s[0], off = uint32(off+2), off+2+view.Int16(b, off)
 			s[1] = uint32(off)

@@ -4,6 +4,7 @@ package createtopics
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -22,7 +23,8 @@ type Response struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Response) Parse(body []byte, version int16) error {
-	if version < 0 || version > 7 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 7 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("CreateTopicsResponse", body, version, 0, 7); err != nil {
 			return err
 		}
@@ -185,14 +187,14 @@ func (l ResponseTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopics) At(i int) ResponseTopic {
-	return ResponseTopic{view.Of(l.m), (*[8]uint32)(l.m.Index[l.l.Entry(i, 8):])}
+	return ResponseTopic{view.Of(l.m), (*[8]uint32)(l.m.Entry(l.l, i, 8))}
 }
 
 // All iterates over the elements.
 func (l ResponseTopics) All() iter.Seq[ResponseTopic] {
 	return func(yield func(ResponseTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopic{view.Of(l.m), (*[8]uint32)(l.m.Index[l.l.Entry(i, 8):])}) {
+			if !yield(ResponseTopic{view.Of(l.m), (*[8]uint32)(l.m.Entry(l.l, i, 8))}) {
 				return
 			}
 		}
@@ -246,14 +248,14 @@ func (l ResponseConfigs) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseConfigs) At(i int) ResponseConfig {
-	return ResponseConfig{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return ResponseConfig{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}
 }
 
 // All iterates over the elements.
 func (l ResponseConfigs) All() iter.Seq[ResponseConfig] {
 	return func(yield func(ResponseConfig) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseConfig{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(ResponseConfig{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}) {
 				return
 			}
 		}
@@ -267,11 +269,11 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		return m.FailFixed(off, "ThrottleTimeMs:4", -1)
 	}
 	off += 4
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*12 < len(b)-off && m.Next+(int(b[off])-1)*8 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*12 < len(b)-off && m.Next+(int(b[off])-1)*8 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 8
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 8, 12, fault.CompactCount, "Topics", -1); off < 0 {
 		return -1
@@ -323,8 +325,8 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 		size1 = 18
 	}
 	for i := range n {
-		s := (*[8]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[8]uint32)(m.Index[int(at) : int(at)+8])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "Name", i); off < 0 {
@@ -334,10 +336,10 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "TopicId:16@7+ ErrorCode:2", i)
 		}
 		off += size1
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[2], s[3] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[2], off = uint32(off+1), off+int(b[off])
 			s[3] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactStringNullable, "ErrorMessage", i); off < 0 {
@@ -347,11 +349,11 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "NumPartitions:4 ReplicationFactor:2", i)
 		}
 		off += 6
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*6 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*6 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) <= view.EmptyBase {
 			off, count, base = off+1, 0, uint32(b[off])
 		} else if off, count, base = m.Array(off, 4, 6, fault.CompactCountNullable, "Configs", i); off < 0 {
 			return -1
@@ -361,17 +363,17 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponseConfigFlexible(m, off, count, base); off < 0 {
 				return m.In("Configs", i)
 			}
-			s = (*[8]uint32)(m.Index[at:])
+			s = (*[8]uint32)(m.Index[int(at) : int(at)+8])
 		}
 		s[4], s[5], s[6] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[7] = 0
 		} else {
 			if off, base = tagsResponseTopic(m, off, i); off < 0 {
 				return -1
 			}
-			s = (*[8]uint32)(m.Index[at:])
+			s = (*[8]uint32)(m.Index[int(at) : int(at)+8])
 			s[7] = base
 		}
 		at += 8
@@ -412,7 +414,7 @@ func tagsResponseTopic(m *view.Core, off, i int) (int, uint32) {
 func parseResponseTopicLegacy(m *view.Core, off, n int, at uint32) int {
 	b, v := m.Body, m.Version
 	for i := range n {
-		s := (*[8]uint32)(m.Index[at:])
+		s := (*[8]uint32)(m.Index[int(at) : int(at)+8])
 		if off <= len(b)-2 && uint(view.Int16(b, off)) <= uint(len(b)-2-off) {
 			s[0], off = uint32(off+2), off+2+view.Int16(b, off)
 			s[1] = uint32(off)
@@ -442,17 +444,17 @@ func parseResponseTopicLegacy(m *view.Core, off, n int, at uint32) int {
 func parseResponseConfigFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "Name", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[2], s[3] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[2], off = uint32(off+1), off+int(b[off])
 			s[3] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactStringNullable, "Value", i); off < 0 {
@@ -462,7 +464,7 @@ func parseResponseConfigFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "ReadOnly:1 ConfigSource:1 IsSensitive:1", i)
 		}
 		off += 3
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1

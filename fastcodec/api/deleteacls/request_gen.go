@@ -9,6 +9,7 @@ package deleteacls
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -26,7 +27,8 @@ type Request struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Request) Parse(body []byte, version int16) error {
-	if version < 0 || version > 3 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 3 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("DeleteAclsRequest", body, version, 0, 3); err != nil {
 			return err
 		}
@@ -139,14 +141,14 @@ func (l RequestFilters) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestFilters) At(i int) RequestFilter {
-	return RequestFilter{view.Of(l.m), (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):])}
+	return RequestFilter{view.Of(l.m), (*[7]uint32)(l.m.Entry(l.l, i, 7))}
 }
 
 // All iterates over the elements.
 func (l RequestFilters) All() iter.Seq[RequestFilter] {
 	return func(yield func(RequestFilter) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestFilter{view.Of(l.m), (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):])}) {
+			if !yield(RequestFilter{view.Of(l.m), (*[7]uint32)(l.m.Entry(l.l, i, 7))}) {
 				return
 			}
 		}
@@ -156,11 +158,11 @@ func (l RequestFilters) All() iter.Seq[RequestFilter] {
 func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	off := 0
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*8 < len(b)-off && m.Next+(int(b[off])-1)*7 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*8 < len(b)-off && m.Next+(int(b[off])-1)*7 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 7
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 7, 8, fault.CompactCount, "Filters", -1); off < 0 {
 		return -1
@@ -200,16 +202,16 @@ func parseRequestLegacy(m *view.Core, s *[3]uint32) int {
 func parseRequestFilterFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[7]uint32)(m.Index[at:])
+		s := (*[7]uint32)(m.Index[int(at) : int(at)+7])
 		s[0] = uint32(off)
 		if off > len(b)-1 {
 			return m.FailFixed(off, "ResourceTypeFilter:1", i)
 		}
 		off += 1
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[1], s[2] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[1], off = uint32(off+1), off+int(b[off])
 			s[2] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[1:3]), off, fault.CompactStringNullable, "ResourceNameFilter", i); off < 0 {
@@ -219,19 +221,19 @@ func parseRequestFilterFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "PatternTypeFilter:1", i)
 		}
 		off += 1
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[3], s[4] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[3], off = uint32(off+1), off+int(b[off])
 			s[4] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[3:5]), off, fault.CompactStringNullable, "PrincipalFilter", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[5], s[6] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[5], off = uint32(off+1), off+int(b[off])
 			s[6] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[5:7]), off, fault.CompactStringNullable, "HostFilter", i); off < 0 {
@@ -241,7 +243,7 @@ func parseRequestFilterFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "Operation:1 PermissionType:1", i)
 		}
 		off += 2
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -258,7 +260,7 @@ func parseRequestFilterLegacy(m *view.Core, off, n int, at uint32) int {
 		size1 = 1
 	}
 	for i := range n {
-		s := (*[7]uint32)(m.Index[at:])
+		s := (*[7]uint32)(m.Index[int(at) : int(at)+7])
 		s[0] = uint32(off)
 		if off > len(b)-1 {
 			return m.FailFixed(off, "ResourceTypeFilter:1", i)

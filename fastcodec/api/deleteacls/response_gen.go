@@ -4,6 +4,7 @@ package deleteacls
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -22,7 +23,8 @@ type Response struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Response) Parse(body []byte, version int16) error {
-	if version < 0 || version > 3 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 3 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("DeleteAclsResponse", body, version, 0, 3); err != nil {
 			return err
 		}
@@ -113,14 +115,14 @@ func (l ResponseFilterResults) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseFilterResults) At(i int) ResponseFilterResult {
-	return ResponseFilterResult{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
+	return ResponseFilterResult{view.Of(l.m), (*[6]uint32)(l.m.Entry(l.l, i, 6))}
 }
 
 // All iterates over the elements.
 func (l ResponseFilterResults) All() iter.Seq[ResponseFilterResult] {
 	return func(yield func(ResponseFilterResult) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseFilterResult{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
+			if !yield(ResponseFilterResult{view.Of(l.m), (*[6]uint32)(l.m.Entry(l.l, i, 6))}) {
 				return
 			}
 		}
@@ -201,14 +203,14 @@ func (l ResponseMatchingACLs) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseMatchingACLs) At(i int) ResponseMatchingACL {
-	return ResponseMatchingACL{view.Of(l.m), (*[9]uint32)(l.m.Index[l.l.Entry(i, 9):])}
+	return ResponseMatchingACL{view.Of(l.m), (*[9]uint32)(l.m.Entry(l.l, i, 9))}
 }
 
 // All iterates over the elements.
 func (l ResponseMatchingACLs) All() iter.Seq[ResponseMatchingACL] {
 	return func(yield func(ResponseMatchingACL) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseMatchingACL{view.Of(l.m), (*[9]uint32)(l.m.Index[l.l.Entry(i, 9):])}) {
+			if !yield(ResponseMatchingACL{view.Of(l.m), (*[9]uint32)(l.m.Entry(l.l, i, 9))}) {
 				return
 			}
 		}
@@ -222,11 +224,11 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		return m.FailFixed(off, "ThrottleTimeMs:4", -1)
 	}
 	off += 4
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*5 < len(b)-off && m.Next+(int(b[off])-1)*6 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*5 < len(b)-off && m.Next+(int(b[off])-1)*6 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 6
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 6, 5, fault.CompactCount, "FilterResults", -1); off < 0 {
 		return -1
@@ -270,26 +272,26 @@ func parseResponseLegacy(m *view.Core, s *[3]uint32) int {
 func parseResponseFilterResultFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[6]uint32)(m.Index[at:])
+		s := (*[6]uint32)(m.Index[int(at) : int(at)+6])
 		s[0] = uint32(off)
 		if off > len(b)-2 {
 			return m.FailFixed(off, "ErrorCode:2", i)
 		}
 		off += 2
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[1], s[2] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[1], off = uint32(off+1), off+int(b[off])
 			s[2] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[1:3]), off, fault.CompactStringNullable, "ErrorMessage", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*11 < len(b)-off && m.Next+(int(b[off])-1)*9 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*11 < len(b)-off && m.Next+(int(b[off])-1)*9 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 9
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 9, 11, fault.CompactCount, "MatchingAcls", i); off < 0 {
 			return -1
@@ -299,10 +301,10 @@ func parseResponseFilterResultFlexible(m *view.Core, off, n int, at uint32) int 
 			if off = parseResponseMatchingACLFlexible(m, off, count, base); off < 0 {
 				return m.In("MatchingAcls", i)
 			}
-			s = (*[6]uint32)(m.Index[at:])
+			s = (*[6]uint32)(m.Index[int(at) : int(at)+6])
 		}
 		s[3], s[4], s[5] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -315,7 +317,7 @@ func parseResponseFilterResultFlexible(m *view.Core, off, n int, at uint32) int 
 func parseResponseFilterResultLegacy(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[6]uint32)(m.Index[at:])
+		s := (*[6]uint32)(m.Index[int(at) : int(at)+6])
 		s[0] = uint32(off)
 		if off > len(b)-2 {
 			return m.FailFixed(off, "ErrorCode:2", i)
@@ -344,7 +346,7 @@ func parseResponseFilterResultLegacy(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponseMatchingACLLegacy(m, off, count, base); off < 0 {
 				return m.In("MatchingAcls", i)
 			}
-			s = (*[6]uint32)(m.Index[at:])
+			s = (*[6]uint32)(m.Index[int(at) : int(at)+6])
 		}
 		s[3], s[4] = uint32(count), base
 		at += 6
@@ -355,16 +357,16 @@ func parseResponseFilterResultLegacy(m *view.Core, off, n int, at uint32) int {
 func parseResponseMatchingACLFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[9]uint32)(m.Index[at:])
+		s := (*[9]uint32)(m.Index[int(at) : int(at)+9])
 		s[0] = uint32(off)
 		if off > len(b)-2 {
 			return m.FailFixed(off, "ErrorCode:2", i)
 		}
 		off += 2
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[1], s[2] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[1], off = uint32(off+1), off+int(b[off])
 			s[2] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[1:3]), off, fault.CompactStringNullable, "ErrorMessage", i); off < 0 {
@@ -374,7 +376,7 @@ func parseResponseMatchingACLFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "ResourceType:1", i)
 		}
 		off += 1
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[3], off = uint32(off+1), off+int(b[off])
 			s[4] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[3:5]), off, fault.CompactString, "ResourceName", i); off < 0 {
@@ -384,13 +386,13 @@ func parseResponseMatchingACLFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "PatternType:1", i)
 		}
 		off += 1
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[5], off = uint32(off+1), off+int(b[off])
 			s[6] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[5:7]), off, fault.CompactString, "Principal", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[7], off = uint32(off+1), off+int(b[off])
 			s[8] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[7:9]), off, fault.CompactString, "Host", i); off < 0 {
@@ -400,7 +402,7 @@ func parseResponseMatchingACLFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "Operation:1 PermissionType:1", i)
 		}
 		off += 2
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -417,7 +419,7 @@ func parseResponseMatchingACLLegacy(m *view.Core, off, n int, at uint32) int {
 		size1 = 1
 	}
 	for i := range n {
-		s := (*[9]uint32)(m.Index[at:])
+		s := (*[9]uint32)(m.Index[int(at) : int(at)+9])
 		s[0] = uint32(off)
 		if off > len(b)-2 {
 			return m.FailFixed(off, "ErrorCode:2", i)

@@ -4,6 +4,7 @@ package describecluster
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -28,7 +29,8 @@ type Response struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Response) Parse(body []byte, version int16) error {
-	if version < 0 || version > 2 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 2 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("DescribeClusterResponse", body, version, 0, 2); err != nil {
 			return err
 		}
@@ -161,14 +163,14 @@ func (l ResponseBrokers) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseBrokers) At(i int) ResponseBroker {
-	return ResponseBroker{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return ResponseBroker{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}
 }
 
 // All iterates over the elements.
 func (l ResponseBrokers) All() iter.Seq[ResponseBroker] {
 	return func(yield func(ResponseBroker) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseBroker{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(ResponseBroker{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}) {
 				return
 			}
 		}
@@ -186,10 +188,10 @@ func parseResponseFlexible(m *view.Core, s *[7]uint32) int {
 		return m.FailFixed(off, "ThrottleTimeMs:4 ErrorCode:2", -1)
 	}
 	off += 6
-	if off < len(b) && b[off] == 0 {
+	if uint(off) < uint(len(b)) && b[off] == 0 {
 		off++
 		s[0], s[1] = 0, uint32(off)
-	} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[0], off = uint32(off+1), off+int(b[off])
 		s[1] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactStringNullable, "ErrorMessage", -1); off < 0 {
@@ -199,7 +201,7 @@ func parseResponseFlexible(m *view.Core, s *[7]uint32) int {
 		return m.FailFixed(off, "EndpointType:1@1+", -1)
 	}
 	off += size1
-	if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[2], off = uint32(off+1), off+int(b[off])
 		s[3] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactString, "ClusterId", -1); off < 0 {
@@ -209,11 +211,11 @@ func parseResponseFlexible(m *view.Core, s *[7]uint32) int {
 		return m.FailFixed(off, "ControllerId:4", -1)
 	}
 	off += 4
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*11 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*11 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 11, fault.CompactCount, "Brokers", -1); off < 0 {
 		return -1
@@ -239,13 +241,13 @@ func parseResponseBrokerFlexible(m *view.Core, off, n int, at uint32) int {
 		size1 = 1
 	}
 	for i := range n {
-		s := (*[5]uint32)(m.Index[at:])
+		s := (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		s[0] = uint32(off)
 		if off > len(b)-4 {
 			return m.FailFixed(off, "BrokerId:4", i)
 		}
 		off += 4
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[1], off = uint32(off+1), off+int(b[off])
 			s[2] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[1:3]), off, fault.CompactString, "Host", i); off < 0 {
@@ -255,10 +257,10 @@ func parseResponseBrokerFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "Port:4", i)
 		}
 		off += 4
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[3], s[4] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[3], off = uint32(off+1), off+int(b[off])
 			s[4] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[3:5]), off, fault.CompactStringNullable, "Rack", i); off < 0 {
@@ -268,7 +270,7 @@ func parseResponseBrokerFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "IsFenced:1@2+", i)
 		}
 		off += size1
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1

@@ -4,6 +4,7 @@ package describeconfigs
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -22,7 +23,8 @@ type Response struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Response) Parse(body []byte, version int16) error {
-	if version < 0 || version > 4 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 4 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("DescribeConfigsResponse", body, version, 0, 4); err != nil {
 			return err
 		}
@@ -123,14 +125,14 @@ func (l ResponseResults) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseResults) At(i int) ResponseResult {
-	return ResponseResult{view.Of(l.m), (*[8]uint32)(l.m.Index[l.l.Entry(i, 8):])}
+	return ResponseResult{view.Of(l.m), (*[8]uint32)(l.m.Entry(l.l, i, 8))}
 }
 
 // All iterates over the elements.
 func (l ResponseResults) All() iter.Seq[ResponseResult] {
 	return func(yield func(ResponseResult) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseResult{view.Of(l.m), (*[8]uint32)(l.m.Index[l.l.Entry(i, 8):])}) {
+			if !yield(ResponseResult{view.Of(l.m), (*[8]uint32)(l.m.Entry(l.l, i, 8))}) {
 				return
 			}
 		}
@@ -231,14 +233,14 @@ func (l ResponseConfigs) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseConfigs) At(i int) ResponseConfig {
-	return ResponseConfig{view.Of(l.m), (*[9]uint32)(l.m.Index[l.l.Entry(i, 9):])}
+	return ResponseConfig{view.Of(l.m), (*[9]uint32)(l.m.Entry(l.l, i, 9))}
 }
 
 // All iterates over the elements.
 func (l ResponseConfigs) All() iter.Seq[ResponseConfig] {
 	return func(yield func(ResponseConfig) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseConfig{view.Of(l.m), (*[9]uint32)(l.m.Index[l.l.Entry(i, 9):])}) {
+			if !yield(ResponseConfig{view.Of(l.m), (*[9]uint32)(l.m.Entry(l.l, i, 9))}) {
 				return
 			}
 		}
@@ -285,14 +287,14 @@ func (l ResponseSynonyms) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseSynonyms) At(i int) ResponseSynonym {
-	return ResponseSynonym{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return ResponseSynonym{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}
 }
 
 // All iterates over the elements.
 func (l ResponseSynonyms) All() iter.Seq[ResponseSynonym] {
 	return func(yield func(ResponseSynonym) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseSynonym{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(ResponseSynonym{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}) {
 				return
 			}
 		}
@@ -306,11 +308,11 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		return m.FailFixed(off, "ThrottleTimeMs:4", -1)
 	}
 	off += 4
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*7 < len(b)-off && m.Next+(int(b[off])-1)*8 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*7 < len(b)-off && m.Next+(int(b[off])-1)*8 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 8
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 8, 7, fault.CompactCount, "Results", -1); off < 0 {
 		return -1
@@ -354,16 +356,16 @@ func parseResponseLegacy(m *view.Core, s *[3]uint32) int {
 func parseResponseResultFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[8]uint32)(m.Index[at:])
+		s := (*[8]uint32)(m.Index[int(at) : int(at)+8])
 		s[0] = uint32(off)
 		if off > len(b)-2 {
 			return m.FailFixed(off, "ErrorCode:2", i)
 		}
 		off += 2
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[1], s[2] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[1], off = uint32(off+1), off+int(b[off])
 			s[2] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[1:3]), off, fault.CompactStringNullable, "ErrorMessage", i); off < 0 {
@@ -373,17 +375,17 @@ func parseResponseResultFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "ResourceType:1", i)
 		}
 		off += 1
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[3], off = uint32(off+1), off+int(b[off])
 			s[4] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[3:5]), off, fault.CompactString, "ResourceName", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*9 < len(b)-off && m.Next+(int(b[off])-1)*9 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*9 < len(b)-off && m.Next+(int(b[off])-1)*9 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 9
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 9, 9, fault.CompactCount, "Configs", i); off < 0 {
 			return -1
@@ -393,10 +395,10 @@ func parseResponseResultFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponseConfigFlexible(m, off, count, base); off < 0 {
 				return m.In("Configs", i)
 			}
-			s = (*[8]uint32)(m.Index[at:])
+			s = (*[8]uint32)(m.Index[int(at) : int(at)+8])
 		}
 		s[5], s[6], s[7] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -409,7 +411,7 @@ func parseResponseResultFlexible(m *view.Core, off, n int, at uint32) int {
 func parseResponseResultLegacy(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[8]uint32)(m.Index[at:])
+		s := (*[8]uint32)(m.Index[int(at) : int(at)+8])
 		s[0] = uint32(off)
 		if off > len(b)-2 {
 			return m.FailFixed(off, "ErrorCode:2", i)
@@ -448,7 +450,7 @@ func parseResponseResultLegacy(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponseConfigLegacy(m, off, count, base); off < 0 {
 				return m.In("Configs", i)
 			}
-			s = (*[8]uint32)(m.Index[at:])
+			s = (*[8]uint32)(m.Index[int(at) : int(at)+8])
 		}
 		s[5], s[6] = uint32(count), base
 		at += 8
@@ -459,17 +461,17 @@ func parseResponseResultLegacy(m *view.Core, off, n int, at uint32) int {
 func parseResponseConfigFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[9]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[9]uint32)(m.Index[int(at) : int(at)+9])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "Name", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[2], s[3] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[2], off = uint32(off+1), off+int(b[off])
 			s[3] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactStringNullable, "Value", i); off < 0 {
@@ -479,11 +481,11 @@ func parseResponseConfigFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "ReadOnly:1 ConfigSource:1 IsSensitive:1", i)
 		}
 		off += 3
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*4 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*4 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 4, fault.CompactCount, "Synonyms", i); off < 0 {
 			return -1
@@ -493,23 +495,23 @@ func parseResponseConfigFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponseSynonymFlexible(m, off, count, base); off < 0 {
 				return m.In("Synonyms", i)
 			}
-			s = (*[9]uint32)(m.Index[at:])
+			s = (*[9]uint32)(m.Index[int(at) : int(at)+9])
 		}
 		s[4], s[5], s[6] = uint32(count), base, uint32(off)
 		if off > len(b)-1 {
 			return m.FailFixed(off, "ConfigType:1", i)
 		}
 		off += 1
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[7], s[8] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[7], off = uint32(off+1), off+int(b[off])
 			s[8] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[7:9]), off, fault.CompactStringNullable, "Documentation", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -526,7 +528,7 @@ func parseResponseConfigLegacy(m *view.Core, off, n int, at uint32) int {
 		size1 = 1
 	}
 	for i := range n {
-		s := (*[9]uint32)(m.Index[at:])
+		s := (*[9]uint32)(m.Index[int(at) : int(at)+9])
 		if off <= len(b)-2 && uint(view.Int16(b, off)) <= uint(len(b)-2-off) {
 			s[0], off = uint32(off+2), off+2+view.Int16(b, off)
 			s[1] = uint32(off)
@@ -561,7 +563,7 @@ func parseResponseConfigLegacy(m *view.Core, off, n int, at uint32) int {
 				if off = parseResponseSynonymLegacy(m, off, count, base); off < 0 {
 					return m.In("Synonyms", i)
 				}
-				s = (*[9]uint32)(m.Index[at:])
+				s = (*[9]uint32)(m.Index[int(at) : int(at)+9])
 			}
 			s[4], s[5], s[6] = uint32(count), base, uint32(off)
 		} else {
@@ -590,17 +592,17 @@ func parseResponseConfigLegacy(m *view.Core, off, n int, at uint32) int {
 func parseResponseSynonymFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "Name", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[2], s[3] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[2], off = uint32(off+1), off+int(b[off])
 			s[3] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactStringNullable, "Value", i); off < 0 {
@@ -610,7 +612,7 @@ func parseResponseSynonymFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "Source:1", i)
 		}
 		off += 1
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -623,7 +625,7 @@ func parseResponseSynonymFlexible(m *view.Core, off, n int, at uint32) int {
 func parseResponseSynonymLegacy(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		if off <= len(b)-2 && uint(view.Int16(b, off)) <= uint(len(b)-2-off) {
 			s[0], off = uint32(off+2), off+2+view.Int16(b, off)
 			s[1] = uint32(off)

@@ -4,6 +4,7 @@ package describedelegationtoken
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -23,7 +24,8 @@ type Response struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Response) Parse(body []byte, version int16) error {
-	if version < 0 || version > 3 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 3 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("DescribeDelegationTokenResponse", body, version, 0, 3); err != nil {
 			return err
 		}
@@ -159,14 +161,14 @@ func (l ResponseTokens) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTokens) At(i int) ResponseToken {
-	return ResponseToken{view.Of(l.m), (*[15]uint32)(l.m.Index[l.l.Entry(i, 15):])}
+	return ResponseToken{view.Of(l.m), (*[15]uint32)(l.m.Entry(l.l, i, 15))}
 }
 
 // All iterates over the elements.
 func (l ResponseTokens) All() iter.Seq[ResponseToken] {
 	return func(yield func(ResponseToken) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseToken{view.Of(l.m), (*[15]uint32)(l.m.Index[l.l.Entry(i, 15):])}) {
+			if !yield(ResponseToken{view.Of(l.m), (*[15]uint32)(l.m.Entry(l.l, i, 15))}) {
 				return
 			}
 		}
@@ -206,14 +208,14 @@ func (l ResponseRenewers) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseRenewers) At(i int) ResponseRenewer {
-	return ResponseRenewer{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return ResponseRenewer{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}
 }
 
 // All iterates over the elements.
 func (l ResponseRenewers) All() iter.Seq[ResponseRenewer] {
 	return func(yield func(ResponseRenewer) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseRenewer{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(ResponseRenewer{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}) {
 				return
 			}
 		}
@@ -227,11 +229,11 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		return m.FailFixed(off, "ErrorCode:2", -1)
 	}
 	off += 2
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*30 < len(b)-off && m.Next+(int(b[off])-1)*15 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*30 < len(b)-off && m.Next+(int(b[off])-1)*15 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 15
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 15, 30, fault.CompactCount, "Tokens", -1); off < 0 {
 		return -1
@@ -283,21 +285,21 @@ func parseResponseLegacy(m *view.Core, s *[3]uint32) int {
 func parseResponseTokenFlexible(m *view.Core, off, n int, at uint32) int {
 	b, v, count, base := m.Body, m.Version, 0, uint32(0)
 	for i := range n {
-		s := (*[15]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[15]uint32)(m.Index[int(at) : int(at)+15])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "PrincipalType", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[2], off = uint32(off+1), off+int(b[off])
 			s[3] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactString, "PrincipalName", i); off < 0 {
 			return -1
 		}
 		if v >= 3 {
-			if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+			if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 				s[4], off = uint32(off+1), off+int(b[off])
 				s[5] = uint32(off)
 			} else if off = m.Span((*[2]uint32)(s[4:6]), off, fault.CompactString, "TokenRequesterPrincipalType", i); off < 0 {
@@ -305,7 +307,7 @@ func parseResponseTokenFlexible(m *view.Core, off, n int, at uint32) int {
 			}
 		}
 		if v >= 3 {
-			if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+			if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 				s[6], off = uint32(off+1), off+int(b[off])
 				s[7] = uint32(off)
 			} else if off = m.Span((*[2]uint32)(s[6:8]), off, fault.CompactString, "TokenRequesterPrincipalName", i); off < 0 {
@@ -318,13 +320,13 @@ func parseResponseTokenFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "IssueTimestamp:8 ExpiryTimestamp:8 MaxTimestamp:8", i)
 		}
 		off += 24
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[8], off = uint32(off+1), off+int(b[off])
 			s[9] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[8:10]), off, fault.CompactString, "TokenId", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[10], off = uint32(off+1), off+int(b[off])
 			s[11] = uint32(off)
 		} else if n := view.TwoByte(b, off); n > 0 && n < len(b)-off {
@@ -333,11 +335,11 @@ func parseResponseTokenFlexible(m *view.Core, off, n int, at uint32) int {
 		} else if off = m.Span((*[2]uint32)(s[10:12]), off, fault.CompactBytes, "Hmac", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "Renewers", i); off < 0 {
 			return -1
@@ -347,10 +349,10 @@ func parseResponseTokenFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponseRenewerFlexible(m, off, count, base); off < 0 {
 				return m.In("Renewers", i)
 			}
-			s = (*[15]uint32)(m.Index[at:])
+			s = (*[15]uint32)(m.Index[int(at) : int(at)+15])
 		}
 		s[12], s[13], s[14] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -363,7 +365,7 @@ func parseResponseTokenFlexible(m *view.Core, off, n int, at uint32) int {
 func parseResponseTokenLegacy(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[15]uint32)(m.Index[at:])
+		s := (*[15]uint32)(m.Index[int(at) : int(at)+15])
 		if off <= len(b)-2 && uint(view.Int16(b, off)) <= uint(len(b)-2-off) {
 			s[0], off = uint32(off+2), off+2+view.Int16(b, off)
 			s[1] = uint32(off)
@@ -407,7 +409,7 @@ func parseResponseTokenLegacy(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponseRenewerLegacy(m, off, count, base); off < 0 {
 				return m.In("Renewers", i)
 			}
-			s = (*[15]uint32)(m.Index[at:])
+			s = (*[15]uint32)(m.Index[int(at) : int(at)+15])
 		}
 		s[12], s[13] = uint32(count), base
 		at += 15
@@ -418,20 +420,20 @@ func parseResponseTokenLegacy(m *view.Core, off, n int, at uint32) int {
 func parseResponseRenewerFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "PrincipalType", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[2], off = uint32(off+1), off+int(b[off])
 			s[3] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactString, "PrincipalName", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -444,7 +446,7 @@ func parseResponseRenewerFlexible(m *view.Core, off, n int, at uint32) int {
 func parseResponseRenewerLegacy(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		if off <= len(b)-2 && uint(view.Int16(b, off)) <= uint(len(b)-2-off) {
 			s[0], off = uint32(off+2), off+2+view.Int16(b, off)
 			s[1] = uint32(off)

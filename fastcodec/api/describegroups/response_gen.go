@@ -4,6 +4,7 @@ package describegroups
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -22,7 +23,8 @@ type Response struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Response) Parse(body []byte, version int16) error {
-	if version < 0 || version > 6 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 6 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("DescribeGroupsResponse", body, version, 0, 6); err != nil {
 			return err
 		}
@@ -154,14 +156,14 @@ func (l ResponseGroups) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseGroups) At(i int) ResponseGroup {
-	return ResponseGroup{view.Of(l.m), (*[14]uint32)(l.m.Index[l.l.Entry(i, 14):])}
+	return ResponseGroup{view.Of(l.m), (*[14]uint32)(l.m.Entry(l.l, i, 14))}
 }
 
 // All iterates over the elements.
 func (l ResponseGroups) All() iter.Seq[ResponseGroup] {
 	return func(yield func(ResponseGroup) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseGroup{view.Of(l.m), (*[14]uint32)(l.m.Index[l.l.Entry(i, 14):])}) {
+			if !yield(ResponseGroup{view.Of(l.m), (*[14]uint32)(l.m.Entry(l.l, i, 14))}) {
 				return
 			}
 		}
@@ -228,14 +230,14 @@ func (l ResponseMembers) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseMembers) At(i int) ResponseMember {
-	return ResponseMember{view.Of(l.m), (*[12]uint32)(l.m.Index[l.l.Entry(i, 12):])}
+	return ResponseMember{view.Of(l.m), (*[12]uint32)(l.m.Entry(l.l, i, 12))}
 }
 
 // All iterates over the elements.
 func (l ResponseMembers) All() iter.Seq[ResponseMember] {
 	return func(yield func(ResponseMember) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseMember{view.Of(l.m), (*[12]uint32)(l.m.Index[l.l.Entry(i, 12):])}) {
+			if !yield(ResponseMember{view.Of(l.m), (*[12]uint32)(l.m.Entry(l.l, i, 12))}) {
 				return
 			}
 		}
@@ -249,11 +251,11 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		return m.FailFixed(off, "ThrottleTimeMs:4", -1)
 	}
 	off += 4
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*12 < len(b)-off && m.Next+(int(b[off])-1)*14 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*12 < len(b)-off && m.Next+(int(b[off])-1)*14 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 14
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 14, 12, fault.CompactCount, "Groups", -1); off < 0 {
 		return -1
@@ -301,52 +303,52 @@ func parseResponseLegacy(m *view.Core, s *[3]uint32) int {
 func parseResponseGroupFlexible(m *view.Core, off, n int, at uint32) int {
 	b, v, count, base := m.Body, m.Version, 0, uint32(0)
 	for i := range n {
-		s := (*[14]uint32)(m.Index[at:])
+		s := (*[14]uint32)(m.Index[int(at) : int(at)+14])
 		s[0] = uint32(off)
 		if off > len(b)-2 {
 			return m.FailFixed(off, "ErrorCode:2", i)
 		}
 		off += 2
 		if v >= 6 {
-			if off < len(b) && b[off] == 0 {
+			if uint(off) < uint(len(b)) && b[off] == 0 {
 				off++
 				s[1], s[2] = 0, uint32(off)
-			} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+			} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 				s[1], off = uint32(off+1), off+int(b[off])
 				s[2] = uint32(off)
 			} else if off = m.Span((*[2]uint32)(s[1:3]), off, fault.CompactStringNullable, "ErrorMessage", i); off < 0 {
 				return -1
 			}
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[3], off = uint32(off+1), off+int(b[off])
 			s[4] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[3:5]), off, fault.CompactString, "GroupId", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[5], off = uint32(off+1), off+int(b[off])
 			s[6] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[5:7]), off, fault.CompactString, "GroupState", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[7], off = uint32(off+1), off+int(b[off])
 			s[8] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[7:9]), off, fault.CompactString, "ProtocolType", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[9], off = uint32(off+1), off+int(b[off])
 			s[10] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[9:11]), off, fault.CompactString, "ProtocolData", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*7 < len(b)-off && m.Next+(int(b[off])-1)*12 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*7 < len(b)-off && m.Next+(int(b[off])-1)*12 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 12
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 12, 7, fault.CompactCount, "Members", i); off < 0 {
 			return -1
@@ -356,14 +358,14 @@ func parseResponseGroupFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponseMemberFlexible(m, off, count, base); off < 0 {
 				return m.In("Members", i)
 			}
-			s = (*[14]uint32)(m.Index[at:])
+			s = (*[14]uint32)(m.Index[int(at) : int(at)+14])
 		}
 		s[11], s[12], s[13] = uint32(count), base, uint32(off)
 		if off > len(b)-4 {
 			return m.FailFixed(off, "AuthorizedOperations:4", i)
 		}
 		off += 4
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -380,7 +382,7 @@ func parseResponseGroupLegacy(m *view.Core, off, n int, at uint32) int {
 		size1 = 4
 	}
 	for i := range n {
-		s := (*[14]uint32)(m.Index[at:])
+		s := (*[14]uint32)(m.Index[int(at) : int(at)+14])
 		s[0] = uint32(off)
 		if off > len(b)-2 {
 			return m.FailFixed(off, "ErrorCode:2", i)
@@ -424,7 +426,7 @@ func parseResponseGroupLegacy(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponseMemberLegacy(m, off, count, base); off < 0 {
 				return m.In("Members", i)
 			}
-			s = (*[14]uint32)(m.Index[at:])
+			s = (*[14]uint32)(m.Index[int(at) : int(at)+14])
 		}
 		s[11], s[12], s[13] = uint32(count), base, uint32(off)
 		if off > len(b)-size1 {
@@ -439,35 +441,35 @@ func parseResponseGroupLegacy(m *view.Core, off, n int, at uint32) int {
 func parseResponseMemberFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[12]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[12]uint32)(m.Index[int(at) : int(at)+12])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "MemberId", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[2], s[3] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[2], off = uint32(off+1), off+int(b[off])
 			s[3] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactStringNullable, "GroupInstanceId", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[4], off = uint32(off+1), off+int(b[off])
 			s[5] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[4:6]), off, fault.CompactString, "ClientId", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[6], off = uint32(off+1), off+int(b[off])
 			s[7] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[6:8]), off, fault.CompactString, "ClientHost", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[8], off = uint32(off+1), off+int(b[off])
 			s[9] = uint32(off)
 		} else if n := view.TwoByte(b, off); n > 0 && n < len(b)-off {
@@ -476,7 +478,7 @@ func parseResponseMemberFlexible(m *view.Core, off, n int, at uint32) int {
 		} else if off = m.Span((*[2]uint32)(s[8:10]), off, fault.CompactBytes, "MemberMetadata", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[10], off = uint32(off+1), off+int(b[off])
 			s[11] = uint32(off)
 		} else if n := view.TwoByte(b, off); n > 0 && n < len(b)-off {
@@ -485,7 +487,7 @@ func parseResponseMemberFlexible(m *view.Core, off, n int, at uint32) int {
 		} else if off = m.Span((*[2]uint32)(s[10:12]), off, fault.CompactBytes, "MemberAssignment", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -498,7 +500,7 @@ func parseResponseMemberFlexible(m *view.Core, off, n int, at uint32) int {
 func parseResponseMemberLegacy(m *view.Core, off, n int, at uint32) int {
 	b, v := m.Body, m.Version
 	for i := range n {
-		s := (*[12]uint32)(m.Index[at:])
+		s := (*[12]uint32)(m.Index[int(at) : int(at)+12])
 		if off <= len(b)-2 && uint(view.Int16(b, off)) <= uint(len(b)-2-off) {
 			s[0], off = uint32(off+2), off+2+view.Int16(b, off)
 			s[1] = uint32(off)

@@ -4,6 +4,7 @@ package describesharegroupoffsets
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -22,7 +23,8 @@ type Response struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Response) Parse(body []byte, version int16) error {
-	if version < 0 || version > 1 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 1 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("DescribeShareGroupOffsetsResponse", body, version, 0, 1); err != nil {
 			return err
 		}
@@ -149,14 +151,14 @@ func (l ResponseGroups) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseGroups) At(i int) ResponseGroup {
-	return ResponseGroup{view.Of(l.m), (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):])}
+	return ResponseGroup{view.Of(l.m), (*[7]uint32)(l.m.Entry(l.l, i, 7))}
 }
 
 // All iterates over the elements.
 func (l ResponseGroups) All() iter.Seq[ResponseGroup] {
 	return func(yield func(ResponseGroup) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseGroup{view.Of(l.m), (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):])}) {
+			if !yield(ResponseGroup{view.Of(l.m), (*[7]uint32)(l.m.Entry(l.l, i, 7))}) {
 				return
 			}
 		}
@@ -208,14 +210,14 @@ func (l ResponseTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopics) At(i int) ResponseTopic {
-	return ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):]), l.group}
+	return ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5)), l.group}
 }
 
 // All iterates over the elements.
 func (l ResponseTopics) All() iter.Seq[ResponseTopic] {
 	return func(yield func(ResponseTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):]), l.group}) {
+			if !yield(ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5)), l.group}) {
 				return
 			}
 		}
@@ -303,14 +305,14 @@ func (l ResponsePartitions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponsePartitions) At(i int) ResponsePartition {
-	return ResponsePartition{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):]), l.topic, l.group}
+	return ResponsePartition{view.Of(l.m), (*[3]uint32)(l.m.Entry(l.l, i, 3)), l.topic, l.group}
 }
 
 // All iterates over the elements.
 func (l ResponsePartitions) All() iter.Seq[ResponsePartition] {
 	return func(yield func(ResponsePartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponsePartition{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):]), l.topic, l.group}) {
+			if !yield(ResponsePartition{view.Of(l.m), (*[3]uint32)(l.m.Entry(l.l, i, 3)), l.topic, l.group}) {
 				return
 			}
 		}
@@ -324,11 +326,11 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		return m.FailFixed(off, "ThrottleTimeMs:4", -1)
 	}
 	off += 4
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*6 < len(b)-off && m.Next+(int(b[off])-1)*7 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*6 < len(b)-off && m.Next+(int(b[off])-1)*7 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 7
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 7, 6, fault.CompactCount, "Groups", -1); off < 0 {
 		return -1
@@ -346,18 +348,18 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 func parseResponseGroupFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[7]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[7]uint32)(m.Index[int(at) : int(at)+7])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "GroupId", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*19 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*19 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 19, fault.CompactCount, "Topics", i); off < 0 {
 			return -1
@@ -367,23 +369,23 @@ func parseResponseGroupFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
 				return m.In("Topics", i)
 			}
-			s = (*[7]uint32)(m.Index[at:])
+			s = (*[7]uint32)(m.Index[int(at) : int(at)+7])
 		}
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
 		if off > len(b)-2 {
 			return m.FailFixed(off, "ErrorCode:2", i)
 		}
 		off += 2
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[5], s[6] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[5], off = uint32(off+1), off+int(b[off])
 			s[6] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[5:7]), off, fault.CompactStringNullable, "ErrorMessage", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -396,8 +398,8 @@ func parseResponseGroupFlexible(m *view.Core, off, n int, at uint32) int {
 func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[5]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[5]uint32)(m.Index[int(at) : int(at)+5])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "TopicName", i); off < 0 {
@@ -407,11 +409,11 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "TopicId:16", i)
 		}
 		off += 16
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*20 < len(b)-off && m.Next+(int(b[off])-1)*3 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*20 < len(b)-off && m.Next+(int(b[off])-1)*3 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 3
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 3, 20, fault.CompactCount, "Partitions", i); off < 0 {
 			return -1
@@ -421,10 +423,10 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponsePartitionFlexible(m, off, count, base); off < 0 {
 				return m.In("Partitions", i)
 			}
-			s = (*[5]uint32)(m.Index[at:])
+			s = (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		}
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -441,22 +443,22 @@ func parseResponsePartitionFlexible(m *view.Core, off, n int, at uint32) int {
 		size1 = 26
 	}
 	for i := range n {
-		s := (*[3]uint32)(m.Index[at:])
+		s := (*[3]uint32)(m.Index[int(at) : int(at)+3])
 		s[0] = uint32(off)
 		if off > len(b)-size1 {
 			return m.FailFixed(off, "PartitionIndex:4 StartOffset:8 LeaderEpoch:4 Lag:8@1+ ErrorCode:2", i)
 		}
 		off += size1
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[1], s[2] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[1], off = uint32(off+1), off+int(b[off])
 			s[2] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[1:3]), off, fault.CompactStringNullable, "ErrorMessage", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1

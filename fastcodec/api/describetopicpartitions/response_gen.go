@@ -4,6 +4,7 @@ package describetopicpartitions
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -23,7 +24,8 @@ type Response struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Response) Parse(body []byte, version int16) error {
-	if version != 0 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version != 0 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("DescribeTopicPartitionsResponse", body, version, 0, 0); err != nil {
 			return err
 		}
@@ -153,14 +155,14 @@ func (l ResponseTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopics) At(i int) ResponseTopic {
-	return ResponseTopic{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
+	return ResponseTopic{view.Of(l.m), (*[6]uint32)(l.m.Entry(l.l, i, 6))}
 }
 
 // All iterates over the elements.
 func (l ResponseTopics) All() iter.Seq[ResponseTopic] {
 	return func(yield func(ResponseTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopic{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
+			if !yield(ResponseTopic{view.Of(l.m), (*[6]uint32)(l.m.Entry(l.l, i, 6))}) {
 				return
 			}
 		}
@@ -255,14 +257,14 @@ func (l ResponsePartitions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponsePartitions) At(i int) ResponsePartition {
-	return ResponsePartition{view.Of(l.m), (*[11]uint32)(l.m.Index[l.l.Entry(i, 11):]), l.topic}
+	return ResponsePartition{view.Of(l.m), (*[11]uint32)(l.m.Entry(l.l, i, 11)), l.topic}
 }
 
 // All iterates over the elements.
 func (l ResponsePartitions) All() iter.Seq[ResponsePartition] {
 	return func(yield func(ResponsePartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponsePartition{view.Of(l.m), (*[11]uint32)(l.m.Index[l.l.Entry(i, 11):]), l.topic}) {
+			if !yield(ResponsePartition{view.Of(l.m), (*[11]uint32)(l.m.Entry(l.l, i, 11)), l.topic}) {
 				return
 			}
 		}
@@ -312,11 +314,11 @@ func parseResponseFlexible(m *view.Core, s *[4]uint32) int {
 		return m.FailFixed(off, "ThrottleTimeMs:4", -1)
 	}
 	off += 4
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*26 < len(b)-off && m.Next+(int(b[off])-1)*6 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*26 < len(b)-off && m.Next+(int(b[off])-1)*6 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 6
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 6, 26, fault.CompactCount, "Topics", -1); off < 0 {
 		return -1
@@ -349,16 +351,16 @@ func parseResponseFlexible(m *view.Core, s *[4]uint32) int {
 func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[6]uint32)(m.Index[at:])
+		s := (*[6]uint32)(m.Index[int(at) : int(at)+6])
 		s[0] = uint32(off)
 		if off > len(b)-2 {
 			return m.FailFixed(off, "ErrorCode:2", i)
 		}
 		off += 2
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[1], s[2] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[1], off = uint32(off+1), off+int(b[off])
 			s[2] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[1:3]), off, fault.CompactStringNullable, "Name", i); off < 0 {
@@ -368,11 +370,11 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "TopicId:16 IsInternal:1", i)
 		}
 		off += 17
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*20 < len(b)-off && m.Next+(int(b[off])-1)*11 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*20 < len(b)-off && m.Next+(int(b[off])-1)*11 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 11
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 11, 20, fault.CompactCount, "Partitions", i); off < 0 {
 			return -1
@@ -382,14 +384,14 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponsePartitionFlexible(m, off, count, base); off < 0 {
 				return m.In("Partitions", i)
 			}
-			s = (*[6]uint32)(m.Index[at:])
+			s = (*[6]uint32)(m.Index[int(at) : int(at)+6])
 		}
 		s[3], s[4], s[5] = uint32(count), base, uint32(off)
 		if off > len(b)-4 {
 			return m.FailFixed(off, "TopicAuthorizedOperations:4", i)
 		}
 		off += 4
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -402,49 +404,49 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 func parseResponsePartitionFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[11]uint32)(m.Index[at:])
+		s := (*[11]uint32)(m.Index[int(at) : int(at)+11])
 		s[0] = uint32(off)
 		if off > len(b)-14 {
 			return m.FailFixed(off, "ErrorCode:2 PartitionIndex:4 LeaderId:4 LeaderEpoch:4", i)
 		}
 		off += 14
-		if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
 			s[1], off = uint32(off+1), off+1+(int(b[off])-1)*4
 			s[2] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[1:3]), off, 4, fault.CompactCount, "ReplicaNodes", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
 			s[3], off = uint32(off+1), off+1+(int(b[off])-1)*4
 			s[4] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[3:5]), off, 4, fault.CompactCount, "IsrNodes", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[5], s[6] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
 			s[5], off = uint32(off+1), off+1+(int(b[off])-1)*4
 			s[6] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[5:7]), off, 4, fault.CompactCountNullable, "EligibleLeaderReplicas", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[7], s[8] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
 			s[7], off = uint32(off+1), off+1+(int(b[off])-1)*4
 			s[8] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[7:9]), off, 4, fault.CompactCountNullable, "LastKnownElr", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
 			s[9], off = uint32(off+1), off+1+(int(b[off])-1)*4
 			s[10] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[9:11]), off, 4, fault.CompactCount, "OfflineReplicas", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -457,8 +459,8 @@ func parseResponsePartitionFlexible(m *view.Core, off, n int, at uint32) int {
 func parseResponseNextCursorFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[2]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[2]uint32)(m.Index[int(at) : int(at)+2])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "TopicName", i); off < 0 {
@@ -468,7 +470,7 @@ func parseResponseNextCursorFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "PartitionIndex:4", i)
 		}
 		off += 4
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1

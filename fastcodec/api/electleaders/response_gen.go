@@ -4,6 +4,7 @@ package electleaders
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -23,7 +24,8 @@ type Response struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Response) Parse(body []byte, version int16) error {
-	if version < 0 || version > 2 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 2 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("ElectLeadersResponse", body, version, 0, 2); err != nil {
 			return err
 		}
@@ -137,14 +139,14 @@ func (l ResponseTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopics) At(i int) ResponseTopic {
-	return ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}
 }
 
 // All iterates over the elements.
 func (l ResponseTopics) All() iter.Seq[ResponseTopic] {
 	return func(yield func(ResponseTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}) {
 				return
 			}
 		}
@@ -194,14 +196,14 @@ func (l ResponsePartitions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponsePartitions) At(i int) ResponsePartition {
-	return ResponsePartition{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):]), l.topic}
+	return ResponsePartition{view.Of(l.m), (*[3]uint32)(l.m.Entry(l.l, i, 3)), l.topic}
 }
 
 // All iterates over the elements.
 func (l ResponsePartitions) All() iter.Seq[ResponsePartition] {
 	return func(yield func(ResponsePartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponsePartition{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):]), l.topic}) {
+			if !yield(ResponsePartition{view.Of(l.m), (*[3]uint32)(l.m.Entry(l.l, i, 3)), l.topic}) {
 				return
 			}
 		}
@@ -215,11 +217,11 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		return m.FailFixed(off, "ThrottleTimeMs:4 ErrorCode:2", -1)
 	}
 	off += 6
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "ReplicaElectionResults", -1); off < 0 {
 		return -1
@@ -267,18 +269,18 @@ func parseResponseLegacy(m *view.Core, s *[3]uint32) int {
 func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[5]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[5]uint32)(m.Index[int(at) : int(at)+5])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "Topic", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*8 < len(b)-off && m.Next+(int(b[off])-1)*3 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*8 < len(b)-off && m.Next+(int(b[off])-1)*3 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 3
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 3, 8, fault.CompactCount, "PartitionResult", i); off < 0 {
 			return -1
@@ -288,10 +290,10 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponsePartitionFlexible(m, off, count, base); off < 0 {
 				return m.In("PartitionResult", i)
 			}
-			s = (*[5]uint32)(m.Index[at:])
+			s = (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		}
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -304,7 +306,7 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 func parseResponseTopicLegacy(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[5]uint32)(m.Index[at:])
+		s := (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		if off <= len(b)-2 && uint(view.Int16(b, off)) <= uint(len(b)-2-off) {
 			s[0], off = uint32(off+2), off+2+view.Int16(b, off)
 			s[1] = uint32(off)
@@ -325,7 +327,7 @@ func parseResponseTopicLegacy(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponsePartitionLegacy(m, off, count, base); off < 0 {
 				return m.In("PartitionResult", i)
 			}
-			s = (*[5]uint32)(m.Index[at:])
+			s = (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		}
 		s[2], s[3] = uint32(count), base
 		at += 5
@@ -336,22 +338,22 @@ func parseResponseTopicLegacy(m *view.Core, off, n int, at uint32) int {
 func parseResponsePartitionFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[3]uint32)(m.Index[at:])
+		s := (*[3]uint32)(m.Index[int(at) : int(at)+3])
 		s[0] = uint32(off)
 		if off > len(b)-6 {
 			return m.FailFixed(off, "PartitionId:4 ErrorCode:2", i)
 		}
 		off += 6
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[1], s[2] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[1], off = uint32(off+1), off+int(b[off])
 			s[2] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[1:3]), off, fault.CompactStringNullable, "ErrorMessage", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -364,7 +366,7 @@ func parseResponsePartitionFlexible(m *view.Core, off, n int, at uint32) int {
 func parseResponsePartitionLegacy(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[3]uint32)(m.Index[at:])
+		s := (*[3]uint32)(m.Index[int(at) : int(at)+3])
 		s[0] = uint32(off)
 		if off > len(b)-6 {
 			return m.FailFixed(off, "PartitionId:4 ErrorCode:2", i)

@@ -3,6 +3,8 @@
 package envelope
 
 import (
+	"math"
+
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
@@ -21,7 +23,8 @@ type DefaultPrincipal struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *DefaultPrincipal) Parse(body []byte, version int16) error {
-	if version != 0 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version != 0 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("DefaultPrincipalData", body, version, 0, 0); err != nil {
 			return err
 		}
@@ -72,13 +75,13 @@ func (m *DefaultPrincipal) SetIndexLimit(n int) { m.c.SetLimit(n) }
 func parseDefaultPrincipalFlexible(m *view.Core, s *[4]uint32) int {
 	b := m.Body
 	off := 0
-	if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[0], off = uint32(off+1), off+int(b[off])
 		s[1] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "Type", -1); off < 0 {
 		return -1
 	}
-	if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[2], off = uint32(off+1), off+int(b[off])
 		s[3] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactString, "Name", -1); off < 0 {

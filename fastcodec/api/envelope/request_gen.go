@@ -7,6 +7,8 @@
 package envelope
 
 import (
+	"math"
+
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
@@ -25,7 +27,8 @@ type Request struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Request) Parse(body []byte, version int16) error {
-	if version != 0 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version != 0 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("EnvelopeRequest", body, version, 0, 0); err != nil {
 			return err
 		}
@@ -77,7 +80,7 @@ func (m *Request) SetIndexLimit(n int) { m.c.SetLimit(n) }
 func parseRequestFlexible(m *view.Core, s *[6]uint32) int {
 	b := m.Body
 	off := 0
-	if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[0], off = uint32(off+1), off+int(b[off])
 		s[1] = uint32(off)
 	} else if n := view.TwoByte(b, off); n > 0 && n < len(b)-off {
@@ -86,10 +89,10 @@ func parseRequestFlexible(m *view.Core, s *[6]uint32) int {
 	} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactBytes, "RequestData", -1); off < 0 {
 		return -1
 	}
-	if off < len(b) && b[off] == 0 {
+	if uint(off) < uint(len(b)) && b[off] == 0 {
 		off++
 		s[2], s[3] = 0, uint32(off)
-	} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[2], off = uint32(off+1), off+int(b[off])
 		s[3] = uint32(off)
 	} else if n := view.TwoByte(b, off); n > 0 && n < len(b)-off {
@@ -98,7 +101,7 @@ func parseRequestFlexible(m *view.Core, s *[6]uint32) int {
 	} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactBytesNullable, "RequestPrincipal", -1); off < 0 {
 		return -1
 	}
-	if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[4], off = uint32(off+1), off+int(b[off])
 		s[5] = uint32(off)
 	} else if n := view.TwoByte(b, off); n > 0 && n < len(b)-off {

@@ -3,6 +3,8 @@
 package envelope
 
 import (
+	"math"
+
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
@@ -20,7 +22,8 @@ type Response struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Response) Parse(body []byte, version int16) error {
-	if version != 0 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version != 0 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("EnvelopeResponse", body, version, 0, 0); err != nil {
 			return err
 		}
@@ -70,10 +73,10 @@ func (m *Response) SetIndexLimit(n int) { m.c.SetLimit(n) }
 func parseResponseFlexible(m *view.Core, s *[2]uint32) int {
 	b := m.Body
 	off := 0
-	if off < len(b) && b[off] == 0 {
+	if uint(off) < uint(len(b)) && b[off] == 0 {
 		off++
 		s[0], s[1] = 0, uint32(off)
-	} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[0], off = uint32(off+1), off+int(b[off])
 		s[1] = uint32(off)
 	} else if n := view.TwoByte(b, off); n > 0 && n < len(b)-off {

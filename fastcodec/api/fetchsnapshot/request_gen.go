@@ -9,6 +9,7 @@ package fetchsnapshot
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -29,7 +30,8 @@ type Request struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Request) Parse(body []byte, version int16) error {
-	if version < 0 || version > 1 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 1 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("FetchSnapshotRequest", body, version, 0, 1); err != nil {
 			return err
 		}
@@ -141,14 +143,14 @@ func (l RequestTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTopics) At(i int) RequestTopic {
-	return RequestTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return RequestTopic{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}
 }
 
 // All iterates over the elements.
 func (l RequestTopics) All() iter.Seq[RequestTopic] {
 	return func(yield func(RequestTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(RequestTopic{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}) {
 				return
 			}
 		}
@@ -227,14 +229,14 @@ func (l RequestPartitions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestPartitions) At(i int) RequestPartition {
-	return RequestPartition{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):]), l.topic}
+	return RequestPartition{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4)), l.topic}
 }
 
 // All iterates over the elements.
 func (l RequestPartitions) All() iter.Seq[RequestPartition] {
 	return func(yield func(RequestPartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestPartition{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):]), l.topic}) {
+			if !yield(RequestPartition{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4)), l.topic}) {
 				return
 			}
 		}
@@ -267,11 +269,11 @@ func parseRequestFlexible(m *view.Core, s *[4]uint32) int {
 		return m.FailFixed(off, "ReplicaId:4 MaxBytes:4", -1)
 	}
 	off += 8
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "Topics", -1); off < 0 {
 		return -1
@@ -283,7 +285,7 @@ func parseRequestFlexible(m *view.Core, s *[4]uint32) int {
 		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
-	if off < len(b) && b[off] == 0 {
+	if uint(off) < uint(len(b)) && b[off] == 0 {
 		off++
 		s[3] = 0
 	} else {
@@ -311,10 +313,10 @@ func tagsRequest(m *view.Core, off, i int) (int, uint32) {
 			}
 			t := (*[2]uint32)(m.Index[block:])
 			off = at
-			if off < len(b) && b[off] == 0 {
+			if uint(off) < uint(len(b)) && b[off] == 0 {
 				off++
 				t[0], t[1] = 0, uint32(off)
-			} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+			} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 				t[0], off = uint32(off+1), off+int(b[off])
 				t[1] = uint32(off)
 			} else if off = m.Span((*[2]uint32)(t[0:2]), off, fault.CompactStringNullable, "ClusterId", i); off < 0 {
@@ -332,18 +334,18 @@ func tagsRequest(m *view.Core, off, i int) (int, uint32) {
 func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[5]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[5]uint32)(m.Index[int(at) : int(at)+5])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "Name", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*30 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*30 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 30, fault.CompactCount, "Partitions", i); off < 0 {
 			return -1
@@ -353,10 +355,10 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseRequestPartitionFlexible(m, off, count, base); off < 0 {
 				return m.In("Partitions", i)
 			}
-			s = (*[5]uint32)(m.Index[at:])
+			s = (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		}
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -369,7 +371,7 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 func parseRequestPartitionFlexible(m *view.Core, off, n int, at uint32) int {
 	b, base := m.Body, uint32(0)
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		s[0] = uint32(off)
 		if off > len(b)-8 {
 			return m.FailFixed(off, "Partition:4 CurrentLeaderEpoch:4", i)
@@ -384,14 +386,14 @@ func parseRequestPartitionFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "Position:8", i)
 		}
 		off += 8
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[3] = 0
 		} else {
 			if off, base = tagsRequestPartition(m, off, i); off < 0 {
 				return -1
 			}
-			s = (*[4]uint32)(m.Index[at:])
+			s = (*[4]uint32)(m.Index[int(at) : int(at)+4])
 			s[3] = base
 		}
 		at += 4

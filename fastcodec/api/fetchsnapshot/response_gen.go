@@ -4,6 +4,7 @@ package fetchsnapshot
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -24,7 +25,8 @@ type Response struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Response) Parse(body []byte, version int16) error {
-	if version < 0 || version > 1 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 1 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("FetchSnapshotResponse", body, version, 0, 1); err != nil {
 			return err
 		}
@@ -144,14 +146,14 @@ func (l ResponseTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopics) At(i int) ResponseTopic {
-	return ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}
 }
 
 // All iterates over the elements.
 func (l ResponseTopics) All() iter.Seq[ResponseTopic] {
 	return func(yield func(ResponseTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}) {
 				return
 			}
 		}
@@ -233,14 +235,14 @@ func (l ResponsePartitions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponsePartitions) At(i int) ResponsePartition {
-	return ResponsePartition{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):]), l.topic}
+	return ResponsePartition{view.Of(l.m), (*[6]uint32)(l.m.Entry(l.l, i, 6)), l.topic}
 }
 
 // All iterates over the elements.
 func (l ResponsePartitions) All() iter.Seq[ResponsePartition] {
 	return func(yield func(ResponsePartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponsePartition{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):]), l.topic}) {
+			if !yield(ResponsePartition{view.Of(l.m), (*[6]uint32)(l.m.Entry(l.l, i, 6)), l.topic}) {
 				return
 			}
 		}
@@ -337,14 +339,14 @@ func (l ResponseNodeEndpoints) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseNodeEndpoints) At(i int) ResponseNodeEndpoint {
-	return ResponseNodeEndpoint{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}
+	return ResponseNodeEndpoint{view.Of(l.m), (*[3]uint32)(l.m.Entry(l.l, i, 3))}
 }
 
 // All iterates over the elements.
 func (l ResponseNodeEndpoints) All() iter.Seq[ResponseNodeEndpoint] {
 	return func(yield func(ResponseNodeEndpoint) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseNodeEndpoint{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}) {
+			if !yield(ResponseNodeEndpoint{view.Of(l.m), (*[3]uint32)(l.m.Entry(l.l, i, 3))}) {
 				return
 			}
 		}
@@ -358,11 +360,11 @@ func parseResponseFlexible(m *view.Core, s *[4]uint32) int {
 		return m.FailFixed(off, "ThrottleTimeMs:4 ErrorCode:2", -1)
 	}
 	off += 6
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "Topics", -1); off < 0 {
 		return -1
@@ -374,7 +376,7 @@ func parseResponseFlexible(m *view.Core, s *[4]uint32) int {
 		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
-	if off < len(b) && b[off] == 0 {
+	if uint(off) < uint(len(b)) && b[off] == 0 {
 		off++
 		s[3] = 0
 	} else {
@@ -402,11 +404,11 @@ func tagsResponse(m *view.Core, off, i int) (int, uint32) {
 			}
 			t := (*[2]uint32)(m.Index[block:])
 			off = at
-			if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*8 < len(b)-off && m.Next+(int(b[off])-1)*3 <= len(m.Index) {
+			if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*8 < len(b)-off && m.Next+(int(b[off])-1)*3 <= len(m.Index) {
 				count, base = int(b[off])-1, uint32(m.Next)
 				m.Next += count * 3
 				off++
-			} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+			} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 				off, count, base = off+1, 0, view.EmptyBase
 			} else if off, count, base = m.Array(off, 3, 8, fault.CompactCount, "NodeEndpoints", i); off < 0 {
 				return -1, 0
@@ -431,18 +433,18 @@ func tagsResponse(m *view.Core, off, i int) (int, uint32) {
 func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[5]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[5]uint32)(m.Index[int(at) : int(at)+5])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "Name", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*37 < len(b)-off && m.Next+(int(b[off])-1)*6 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*37 < len(b)-off && m.Next+(int(b[off])-1)*6 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 6
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 6, 37, fault.CompactCount, "Partitions", i); off < 0 {
 			return -1
@@ -452,10 +454,10 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponsePartitionFlexible(m, off, count, base); off < 0 {
 				return m.In("Partitions", i)
 			}
-			s = (*[5]uint32)(m.Index[at:])
+			s = (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		}
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -468,7 +470,7 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 func parseResponsePartitionFlexible(m *view.Core, off, n int, at uint32) int {
 	b, base := m.Body, uint32(0)
 	for i := range n {
-		s := (*[6]uint32)(m.Index[at:])
+		s := (*[6]uint32)(m.Index[int(at) : int(at)+6])
 		s[0] = uint32(off)
 		if off > len(b)-6 {
 			return m.FailFixed(off, "Index:4 ErrorCode:2", i)
@@ -483,7 +485,7 @@ func parseResponsePartitionFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "Size:8 Position:8", i)
 		}
 		off += 16
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[3], off = uint32(off+1), off+int(b[off])
 			s[4] = uint32(off)
 		} else if n := view.TwoByte(b, off); n > 0 && n < len(b)-off {
@@ -492,14 +494,14 @@ func parseResponsePartitionFlexible(m *view.Core, off, n int, at uint32) int {
 		} else if off = m.Span((*[2]uint32)(s[3:5]), off, fault.CompactBytes, "UnalignedRecords", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[5] = 0
 		} else {
 			if off, base = tagsResponsePartition(m, off, i); off < 0 {
 				return -1
 			}
-			s = (*[6]uint32)(m.Index[at:])
+			s = (*[6]uint32)(m.Index[int(at) : int(at)+6])
 			s[5] = base
 		}
 		at += 6
@@ -538,13 +540,13 @@ func tagsResponsePartition(m *view.Core, off, i int) (int, uint32) {
 func parseResponseNodeEndpointFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[3]uint32)(m.Index[at:])
+		s := (*[3]uint32)(m.Index[int(at) : int(at)+3])
 		s[0] = uint32(off)
 		if off > len(b)-4 {
 			return m.FailFixed(off, "NodeId:4", i)
 		}
 		off += 4
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[1], off = uint32(off+1), off+int(b[off])
 			s[2] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[1:3]), off, fault.CompactString, "Host", i); off < 0 {
@@ -554,7 +556,7 @@ func parseResponseNodeEndpointFlexible(m *view.Core, off, n int, at uint32) int 
 			return m.FailFixed(off, "Port:2", i)
 		}
 		off += 2
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1

@@ -9,6 +9,8 @@
 package findcoordinator
 
 import (
+	"math"
+
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
@@ -27,7 +29,8 @@ type Request struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Request) Parse(body []byte, version int16) error {
-	if version < 0 || version > 6 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 6 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("FindCoordinatorRequest", body, version, 0, 6); err != nil {
 			return err
 		}
@@ -101,7 +104,7 @@ func parseRequestFlexible(m *view.Core, s *[5]uint32) int {
 	b, v, count, base := m.Body, m.Version, 0, uint32(0)
 	off := 0
 	if v <= 3 {
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "Key", -1); off < 0 {
@@ -115,11 +118,11 @@ func parseRequestFlexible(m *view.Core, s *[5]uint32) int {
 	}
 	off += 1
 	if v >= 4 {
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 2
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "CoordinatorKeys", -1); off < 0 {
 			return -1

@@ -3,6 +3,8 @@
 package gettelemetrysubscriptions
 
 import (
+	"math"
+
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
@@ -27,7 +29,8 @@ type Response struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Response) Parse(body []byte, version int16) error {
-	if version != 0 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version != 0 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("GetTelemetrySubscriptionsResponse", body, version, 0, 0); err != nil {
 			return err
 		}
@@ -107,7 +110,7 @@ func parseResponseFlexible(m *view.Core, s *[5]uint32) int {
 		return m.FailFixed(off, "ThrottleTimeMs:4 ErrorCode:2 ClientInstanceId:16 SubscriptionId:4", -1)
 	}
 	off += 26
-	if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*1 < len(b)-off {
+	if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*1 < len(b)-off {
 		s[0], off = uint32(off+1), off+1+(int(b[off])-1)*1
 		s[1] = uint32(off)
 	} else if off = m.Numbers((*[2]uint32)(s[0:2]), off, 1, fault.CompactCount, "AcceptedCompressionTypes", -1); off < 0 {
@@ -117,11 +120,11 @@ func parseResponseFlexible(m *view.Core, s *[5]uint32) int {
 		return m.FailFixed(off, "PushIntervalMs:4 TelemetryMaxBytes:4 DeltaTemporality:1", -1)
 	}
 	off += 9
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 2
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "RequestedMetrics", -1); off < 0 {
 		return -1

@@ -8,6 +8,8 @@
 package initproducerid
 
 import (
+	"math"
+
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
@@ -29,7 +31,8 @@ type Request struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Request) Parse(body []byte, version int16) error {
-	if version < 0 || version > 6 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 6 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("InitProducerIdRequest", body, version, 0, 6); err != nil {
 			return err
 		}
@@ -138,10 +141,10 @@ func parseRequestFlexible(m *view.Core, s *[2]uint32) int {
 		size1 = 16
 	}
 	off := 0
-	if off < len(b) && b[off] == 0 {
+	if uint(off) < uint(len(b)) && b[off] == 0 {
 		off++
 		s[0], s[1] = 0, uint32(off)
-	} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[0], off = uint32(off+1), off+int(b[off])
 		s[1] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactStringNullable, "TransactionalId", -1); off < 0 {

@@ -9,6 +9,7 @@ package leaderandisr
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -33,7 +34,8 @@ type Request struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Request) Parse(body []byte, version int16) error {
-	if version < 0 || version > 7 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 7 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("LeaderAndIsrRequest", body, version, 0, 7); err != nil {
 			return err
 		}
@@ -296,14 +298,14 @@ func (l RequestPartitionStates) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestPartitionStates) At(i int) RequestPartitionState {
-	return RequestPartitionState{view.Of(l.m), (*[10]uint32)(l.m.Index[l.l.Entry(i, 10):]), l.topic}
+	return RequestPartitionState{view.Of(l.m), (*[10]uint32)(l.m.Entry(l.l, i, 10)), l.topic}
 }
 
 // All iterates over the elements.
 func (l RequestPartitionStates) All() iter.Seq[RequestPartitionState] {
 	return func(yield func(RequestPartitionState) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestPartitionState{view.Of(l.m), (*[10]uint32)(l.m.Index[l.l.Entry(i, 10):]), l.topic}) {
+			if !yield(RequestPartitionState{view.Of(l.m), (*[10]uint32)(l.m.Entry(l.l, i, 10)), l.topic}) {
 				return
 			}
 		}
@@ -368,14 +370,14 @@ func (l RequestTopicStates) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTopicStates) At(i int) RequestTopicState {
-	return RequestTopicState{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return RequestTopicState{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}
 }
 
 // All iterates over the elements.
 func (l RequestTopicStates) All() iter.Seq[RequestTopicState] {
 	return func(yield func(RequestTopicState) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTopicState{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(RequestTopicState{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}) {
 				return
 			}
 		}
@@ -418,14 +420,14 @@ func (l RequestLiveLeaders) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestLiveLeaders) At(i int) RequestLiveLeader {
-	return RequestLiveLeader{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}
+	return RequestLiveLeader{view.Of(l.m), (*[3]uint32)(l.m.Entry(l.l, i, 3))}
 }
 
 // All iterates over the elements.
 func (l RequestLiveLeaders) All() iter.Seq[RequestLiveLeader] {
 	return func(yield func(RequestLiveLeader) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestLiveLeader{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}) {
+			if !yield(RequestLiveLeader{view.Of(l.m), (*[3]uint32)(l.m.Entry(l.l, i, 3))}) {
 				return
 			}
 		}
@@ -446,11 +448,11 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 		return m.FailFixed(off, "ControllerId:4 isKRaftController:1@7+ ControllerEpoch:4 BrokerEpoch:8 Type:1@5+", -1)
 	}
 	off += size1
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "TopicStates", -1); off < 0 {
 		return -1
@@ -462,11 +464,11 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 		}
 	}
 	s[2], s[3] = uint32(count), base
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*10 < len(b)-off && m.Next+(int(b[off])-1)*3 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*10 < len(b)-off && m.Next+(int(b[off])-1)*3 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 3
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 3, 10, fault.CompactCount, "LiveLeaders", -1); off < 0 {
 		return -1
@@ -554,13 +556,13 @@ func parseRequestPartitionStateFlexible(m *view.Core, off, n int, at uint32) int
 		size1 = 2
 	}
 	for i := range n {
-		s := (*[10]uint32)(m.Index[at:])
+		s := (*[10]uint32)(m.Index[int(at) : int(at)+10])
 		s[1] = uint32(off)
 		if off > len(b)-16 {
 			return m.FailFixed(off, "PartitionIndex:4 ControllerEpoch:4 Leader:4 LeaderEpoch:4", i)
 		}
 		off += 16
-		if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
 			s[2], off = uint32(off+1), off+1+(int(b[off])-1)*4
 			s[3] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[2:4]), off, 4, fault.CompactCount, "Isr", i); off < 0 {
@@ -570,19 +572,19 @@ func parseRequestPartitionStateFlexible(m *view.Core, off, n int, at uint32) int
 			return m.FailFixed(off, "PartitionEpoch:4", i)
 		}
 		off += 4
-		if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
 			s[4], off = uint32(off+1), off+1+(int(b[off])-1)*4
 			s[5] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[4:6]), off, 4, fault.CompactCount, "Replicas", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
 			s[6], off = uint32(off+1), off+1+(int(b[off])-1)*4
 			s[7] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[6:8]), off, 4, fault.CompactCount, "AddingReplicas", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
 			s[8], off = uint32(off+1), off+1+(int(b[off])-1)*4
 			s[9] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[8:10]), off, 4, fault.CompactCount, "RemovingReplicas", i); off < 0 {
@@ -592,7 +594,7 @@ func parseRequestPartitionStateFlexible(m *view.Core, off, n int, at uint32) int
 			return m.FailFixed(off, "IsNew:1 LeaderRecoveryState:1@6+", i)
 		}
 		off += size1
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -609,7 +611,7 @@ func parseRequestPartitionStateLegacy(m *view.Core, off, n int, at uint32) int {
 		size1 = 1
 	}
 	for i := range n {
-		s := (*[10]uint32)(m.Index[at:])
+		s := (*[10]uint32)(m.Index[int(at) : int(at)+10])
 		if v <= 1 {
 			if off <= len(b)-2 && uint(view.Int16(b, off)) <= uint(len(b)-2-off) {
 				s[0], off = uint32(off+2), off+2+view.Int16(b, off)
@@ -674,8 +676,8 @@ func parseRequestTopicStateFlexible(m *view.Core, off, n int, at uint32) int {
 		size1 = 16
 	}
 	for i := range n {
-		s := (*[5]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[5]uint32)(m.Index[int(at) : int(at)+5])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "TopicName", i); off < 0 {
@@ -685,11 +687,11 @@ func parseRequestTopicStateFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "TopicId:16@5+", i)
 		}
 		off += size1
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*26 < len(b)-off && m.Next+(int(b[off])-1)*10 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*26 < len(b)-off && m.Next+(int(b[off])-1)*10 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 10
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 10, 26, fault.CompactCount, "PartitionStates", i); off < 0 {
 			return -1
@@ -699,10 +701,10 @@ func parseRequestTopicStateFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseRequestPartitionStateFlexible(m, off, count, base); off < 0 {
 				return m.In("PartitionStates", i)
 			}
-			s = (*[5]uint32)(m.Index[at:])
+			s = (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		}
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -715,7 +717,7 @@ func parseRequestTopicStateFlexible(m *view.Core, off, n int, at uint32) int {
 func parseRequestTopicStateLegacy(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[5]uint32)(m.Index[at:])
+		s := (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		if off <= len(b)-2 && uint(view.Int16(b, off)) <= uint(len(b)-2-off) {
 			s[0], off = uint32(off+2), off+2+view.Int16(b, off)
 			s[1] = uint32(off)
@@ -736,7 +738,7 @@ func parseRequestTopicStateLegacy(m *view.Core, off, n int, at uint32) int {
 			if off = parseRequestPartitionStateLegacy(m, off, count, base); off < 0 {
 				return m.In("PartitionStates", i)
 			}
-			s = (*[5]uint32)(m.Index[at:])
+			s = (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		}
 		s[2], s[3] = uint32(count), base
 		at += 5
@@ -747,13 +749,13 @@ func parseRequestTopicStateLegacy(m *view.Core, off, n int, at uint32) int {
 func parseRequestLiveLeaderFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[3]uint32)(m.Index[at:])
+		s := (*[3]uint32)(m.Index[int(at) : int(at)+3])
 		s[0] = uint32(off)
 		if off > len(b)-4 {
 			return m.FailFixed(off, "BrokerId:4", i)
 		}
 		off += 4
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[1], off = uint32(off+1), off+int(b[off])
 			s[2] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[1:3]), off, fault.CompactString, "HostName", i); off < 0 {
@@ -763,7 +765,7 @@ func parseRequestLiveLeaderFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "Port:4", i)
 		}
 		off += 4
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -776,7 +778,7 @@ func parseRequestLiveLeaderFlexible(m *view.Core, off, n int, at uint32) int {
 func parseRequestLiveLeaderLegacy(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[3]uint32)(m.Index[at:])
+		s := (*[3]uint32)(m.Index[int(at) : int(at)+3])
 		s[0] = uint32(off)
 		if off > len(b)-4 {
 			return m.FailFixed(off, "BrokerId:4", i)

@@ -9,6 +9,7 @@ package leavegroup
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -28,7 +29,8 @@ type Request struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Request) Parse(body []byte, version int16) error {
-	if version < 0 || version > 5 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 5 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("LeaveGroupRequest", body, version, 0, 5); err != nil {
 			return err
 		}
@@ -134,14 +136,14 @@ func (l RequestMembers) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestMembers) At(i int) RequestMember {
-	return RequestMember{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
+	return RequestMember{view.Of(l.m), (*[6]uint32)(l.m.Entry(l.l, i, 6))}
 }
 
 // All iterates over the elements.
 func (l RequestMembers) All() iter.Seq[RequestMember] {
 	return func(yield func(RequestMember) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestMember{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
+			if !yield(RequestMember{view.Of(l.m), (*[6]uint32)(l.m.Entry(l.l, i, 6))}) {
 				return
 			}
 		}
@@ -151,17 +153,17 @@ func (l RequestMembers) All() iter.Seq[RequestMember] {
 func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	off := 0
-	if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[0], off = uint32(off+1), off+int(b[off])
 		s[1] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "GroupId", -1); off < 0 {
 		return -1
 	}
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*6 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*6 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 6
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 6, 3, fault.CompactCount, "Members", -1); off < 0 {
 		return -1
@@ -217,27 +219,27 @@ func parseRequestLegacy(m *view.Core, s *[7]uint32) int {
 func parseRequestMemberFlexible(m *view.Core, off, n int, at uint32) int {
 	b, v := m.Body, m.Version
 	for i := range n {
-		s := (*[6]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[6]uint32)(m.Index[int(at) : int(at)+6])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "MemberId", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[2], s[3] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[2], off = uint32(off+1), off+int(b[off])
 			s[3] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactStringNullable, "GroupInstanceId", i); off < 0 {
 			return -1
 		}
 		if v >= 5 {
-			if off < len(b) && b[off] == 0 {
+			if uint(off) < uint(len(b)) && b[off] == 0 {
 				off++
 				s[4], s[5] = 0, uint32(off)
-			} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+			} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 				s[4], off = uint32(off+1), off+int(b[off])
 				s[5] = uint32(off)
 			} else if off = m.Span((*[2]uint32)(s[4:6]), off, fault.CompactStringNullable, "Reason", i); off < 0 {
@@ -246,7 +248,7 @@ func parseRequestMemberFlexible(m *view.Core, off, n int, at uint32) int {
 		} else {
 			s[5] = uint32(off)
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -259,7 +261,7 @@ func parseRequestMemberFlexible(m *view.Core, off, n int, at uint32) int {
 func parseRequestMemberLegacy(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[6]uint32)(m.Index[at:])
+		s := (*[6]uint32)(m.Index[int(at) : int(at)+6])
 		if off <= len(b)-2 && uint(view.Int16(b, off)) <= uint(len(b)-2-off) {
 			s[0], off = uint32(off+2), off+2+view.Int16(b, off)
 			s[1] = uint32(off)

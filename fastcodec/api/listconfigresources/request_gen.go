@@ -9,6 +9,8 @@
 package listconfigresources
 
 import (
+	"math"
+
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
@@ -25,7 +27,8 @@ type Request struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Request) Parse(body []byte, version int16) error {
-	if version < 0 || version > 1 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 1 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("ListConfigResourcesRequest", body, version, 0, 1); err != nil {
 			return err
 		}
@@ -78,7 +81,7 @@ func parseRequestFlexible(m *view.Core, s *[2]uint32) int {
 	b, v := m.Body, m.Version
 	off := 0
 	if v >= 1 {
-		if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*1 < len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*1 < len(b)-off {
 			s[0], off = uint32(off+1), off+1+(int(b[off])-1)*1
 			s[1] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[0:2]), off, 1, fault.CompactCount, "ResourceTypes", -1); off < 0 {

@@ -4,6 +4,7 @@ package listconfigresources
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -23,7 +24,8 @@ type Response struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Response) Parse(body []byte, version int16) error {
-	if version < 0 || version > 1 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 1 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("ListConfigResourcesResponse", body, version, 0, 1); err != nil {
 			return err
 		}
@@ -122,14 +124,14 @@ func (l ResponseConfigResources) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseConfigResources) At(i int) ResponseConfigResource {
-	return ResponseConfigResource{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
+	return ResponseConfigResource{view.Of(l.m), (*[2]uint32)(l.m.Entry(l.l, i, 2))}
 }
 
 // All iterates over the elements.
 func (l ResponseConfigResources) All() iter.Seq[ResponseConfigResource] {
 	return func(yield func(ResponseConfigResource) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseConfigResource{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
+			if !yield(ResponseConfigResource{view.Of(l.m), (*[2]uint32)(l.m.Entry(l.l, i, 2))}) {
 				return
 			}
 		}
@@ -143,11 +145,11 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		return m.FailFixed(off, "ThrottleTimeMs:4 ErrorCode:2", -1)
 	}
 	off += 6
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*2 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*2 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 2
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 2, 2, fault.CompactCount, "ConfigResources", -1); off < 0 {
 		return -1
@@ -169,8 +171,8 @@ func parseResponseConfigResourceFlexible(m *view.Core, off, n int, at uint32) in
 		size1 = 1
 	}
 	for i := range n {
-		s := (*[2]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[2]uint32)(m.Index[int(at) : int(at)+2])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "ResourceName", i); off < 0 {
@@ -180,7 +182,7 @@ func parseResponseConfigResourceFlexible(m *view.Core, off, n int, at uint32) in
 			return m.FailFixed(off, "ResourceType:1@1+", i)
 		}
 		off += size1
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1

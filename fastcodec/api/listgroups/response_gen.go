@@ -4,6 +4,7 @@ package listgroups
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -23,7 +24,8 @@ type Response struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Response) Parse(body []byte, version int16) error {
-	if version < 0 || version > 5 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 5 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("ListGroupsResponse", body, version, 0, 5); err != nil {
 			return err
 		}
@@ -142,14 +144,14 @@ func (l ResponseGroups) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseGroups) At(i int) ResponseGroup {
-	return ResponseGroup{view.Of(l.m), (*[8]uint32)(l.m.Index[l.l.Entry(i, 8):])}
+	return ResponseGroup{view.Of(l.m), (*[8]uint32)(l.m.Entry(l.l, i, 8))}
 }
 
 // All iterates over the elements.
 func (l ResponseGroups) All() iter.Seq[ResponseGroup] {
 	return func(yield func(ResponseGroup) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseGroup{view.Of(l.m), (*[8]uint32)(l.m.Index[l.l.Entry(i, 8):])}) {
+			if !yield(ResponseGroup{view.Of(l.m), (*[8]uint32)(l.m.Entry(l.l, i, 8))}) {
 				return
 			}
 		}
@@ -163,11 +165,11 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		return m.FailFixed(off, "ThrottleTimeMs:4 ErrorCode:2", -1)
 	}
 	off += 6
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*8 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*8 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 8
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 8, 3, fault.CompactCount, "Groups", -1); off < 0 {
 		return -1
@@ -215,21 +217,21 @@ func parseResponseLegacy(m *view.Core, s *[3]uint32) int {
 func parseResponseGroupFlexible(m *view.Core, off, n int, at uint32) int {
 	b, v := m.Body, m.Version
 	for i := range n {
-		s := (*[8]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[8]uint32)(m.Index[int(at) : int(at)+8])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "GroupId", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[2], off = uint32(off+1), off+int(b[off])
 			s[3] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactString, "ProtocolType", i); off < 0 {
 			return -1
 		}
 		if v >= 4 {
-			if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+			if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 				s[4], off = uint32(off+1), off+int(b[off])
 				s[5] = uint32(off)
 			} else if off = m.Span((*[2]uint32)(s[4:6]), off, fault.CompactString, "GroupState", i); off < 0 {
@@ -237,7 +239,7 @@ func parseResponseGroupFlexible(m *view.Core, off, n int, at uint32) int {
 			}
 		}
 		if v >= 5 {
-			if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+			if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 				s[6], off = uint32(off+1), off+int(b[off])
 				s[7] = uint32(off)
 			} else if off = m.Span((*[2]uint32)(s[6:8]), off, fault.CompactString, "GroupType", i); off < 0 {
@@ -246,7 +248,7 @@ func parseResponseGroupFlexible(m *view.Core, off, n int, at uint32) int {
 		} else {
 			s[7] = uint32(off)
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -259,7 +261,7 @@ func parseResponseGroupFlexible(m *view.Core, off, n int, at uint32) int {
 func parseResponseGroupLegacy(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[8]uint32)(m.Index[at:])
+		s := (*[8]uint32)(m.Index[int(at) : int(at)+8])
 		if off <= len(b)-2 && uint(view.Int16(b, off)) <= uint(len(b)-2-off) {
 			s[0], off = uint32(off+2), off+2+view.Int16(b, off)
 			s[1] = uint32(off)

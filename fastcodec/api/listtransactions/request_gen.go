@@ -8,6 +8,8 @@
 package listtransactions
 
 import (
+	"math"
+
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
@@ -27,7 +29,8 @@ type Request struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Request) Parse(body []byte, version int16) error {
-	if version < 0 || version > 2 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 2 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("ListTransactionsRequest", body, version, 0, 2); err != nil {
 			return err
 		}
@@ -100,11 +103,11 @@ func parseRequestFlexible(m *view.Core, s *[6]uint32) int {
 		size1 = 8
 	}
 	off := 0
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 2
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "StateFilters", -1); off < 0 {
 		return -1
@@ -116,7 +119,7 @@ func parseRequestFlexible(m *view.Core, s *[6]uint32) int {
 		}
 	}
 	s[0], s[1] = uint32(count), base
-	if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*8 < len(b)-off {
+	if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*8 < len(b)-off {
 		s[2], off = uint32(off+1), off+1+(int(b[off])-1)*8
 		s[3] = uint32(off)
 	} else if off = m.Numbers((*[2]uint32)(s[2:4]), off, 8, fault.CompactCount, "ProducerIdFilters", -1); off < 0 {
@@ -127,10 +130,10 @@ func parseRequestFlexible(m *view.Core, s *[6]uint32) int {
 	}
 	off += size1
 	if v >= 2 {
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[4], s[5] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[4], off = uint32(off+1), off+int(b[off])
 			s[5] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[4:6]), off, fault.CompactStringNullable, "TransactionalIdPattern", -1); off < 0 {

@@ -4,6 +4,7 @@ package metadata
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -27,7 +28,8 @@ type Response struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Response) Parse(body []byte, version int16) error {
-	if version < 0 || version > 13 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 13 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("MetadataResponse", body, version, 0, 13); err != nil {
 			return err
 		}
@@ -200,14 +202,14 @@ func (l ResponseBrokers) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseBrokers) At(i int) ResponseBroker {
-	return ResponseBroker{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return ResponseBroker{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}
 }
 
 // All iterates over the elements.
 func (l ResponseBrokers) All() iter.Seq[ResponseBroker] {
 	return func(yield func(ResponseBroker) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseBroker{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(ResponseBroker{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}) {
 				return
 			}
 		}
@@ -289,14 +291,14 @@ func (l ResponseTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopics) At(i int) ResponseTopic {
-	return ResponseTopic{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
+	return ResponseTopic{view.Of(l.m), (*[6]uint32)(l.m.Entry(l.l, i, 6))}
 }
 
 // All iterates over the elements.
 func (l ResponseTopics) All() iter.Seq[ResponseTopic] {
 	return func(yield func(ResponseTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopic{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
+			if !yield(ResponseTopic{view.Of(l.m), (*[6]uint32)(l.m.Entry(l.l, i, 6))}) {
 				return
 			}
 		}
@@ -386,14 +388,14 @@ func (l ResponsePartitions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponsePartitions) At(i int) ResponsePartition {
-	return ResponsePartition{view.Of(l.m), (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):]), l.topic}
+	return ResponsePartition{view.Of(l.m), (*[7]uint32)(l.m.Entry(l.l, i, 7)), l.topic}
 }
 
 // All iterates over the elements.
 func (l ResponsePartitions) All() iter.Seq[ResponsePartition] {
 	return func(yield func(ResponsePartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponsePartition{view.Of(l.m), (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):]), l.topic}) {
+			if !yield(ResponsePartition{view.Of(l.m), (*[7]uint32)(l.m.Entry(l.l, i, 7)), l.topic}) {
 				return
 			}
 		}
@@ -414,11 +416,11 @@ func parseResponseFlexible(m *view.Core, s *[7]uint32) int {
 		return m.FailFixed(off, "ThrottleTimeMs:4", -1)
 	}
 	off += 4
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*11 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*11 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 11, fault.CompactCount, "Brokers", -1); off < 0 {
 		return -1
@@ -430,10 +432,10 @@ func parseResponseFlexible(m *view.Core, s *[7]uint32) int {
 		}
 	}
 	s[0], s[1] = uint32(count), base
-	if off < len(b) && b[off] == 0 {
+	if uint(off) < uint(len(b)) && b[off] == 0 {
 		off++
 		s[2], s[3] = 0, uint32(off)
-	} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[2], off = uint32(off+1), off+int(b[off])
 		s[3] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactStringNullable, "ClusterId", -1); off < 0 {
@@ -443,11 +445,11 @@ func parseResponseFlexible(m *view.Core, s *[7]uint32) int {
 		return m.FailFixed(off, "ControllerId:4", -1)
 	}
 	off += 4
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*10 < len(b)-off && m.Next+(int(b[off])-1)*6 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*10 < len(b)-off && m.Next+(int(b[off])-1)*6 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 6
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 6, 10, fault.CompactCount, "Topics", -1); off < 0 {
 		return -1
@@ -544,13 +546,13 @@ func parseResponseLegacy(m *view.Core, s *[7]uint32) int {
 func parseResponseBrokerFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[5]uint32)(m.Index[at:])
+		s := (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		s[0] = uint32(off)
 		if off > len(b)-4 {
 			return m.FailFixed(off, "NodeId:4", i)
 		}
 		off += 4
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[1], off = uint32(off+1), off+int(b[off])
 			s[2] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[1:3]), off, fault.CompactString, "Host", i); off < 0 {
@@ -560,16 +562,16 @@ func parseResponseBrokerFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "Port:4", i)
 		}
 		off += 4
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[3], s[4] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[3], off = uint32(off+1), off+int(b[off])
 			s[4] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[3:5]), off, fault.CompactStringNullable, "Rack", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -582,7 +584,7 @@ func parseResponseBrokerFlexible(m *view.Core, off, n int, at uint32) int {
 func parseResponseBrokerLegacy(m *view.Core, off, n int, at uint32) int {
 	b, v := m.Body, m.Version
 	for i := range n {
-		s := (*[5]uint32)(m.Index[at:])
+		s := (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		s[0] = uint32(off)
 		if off > len(b)-4 {
 			return m.FailFixed(off, "NodeId:4", i)
@@ -621,24 +623,24 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 		size1 = 17
 	}
 	for i := range n {
-		s := (*[6]uint32)(m.Index[at:])
+		s := (*[6]uint32)(m.Index[int(at) : int(at)+6])
 		s[0] = uint32(off)
 		if off > len(b)-2 {
 			return m.FailFixed(off, "ErrorCode:2", i)
 		}
 		off += 2
 		if v >= 12 {
-			if off < len(b) && b[off] == 0 {
+			if uint(off) < uint(len(b)) && b[off] == 0 {
 				off++
 				s[1], s[2] = 0, uint32(off)
-			} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+			} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 				s[1], off = uint32(off+1), off+int(b[off])
 				s[2] = uint32(off)
 			} else if off = m.Span((*[2]uint32)(s[1:3]), off, fault.CompactStringNullable, "Name", i); off < 0 {
 				return -1
 			}
 		} else {
-			if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+			if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 				s[1], off = uint32(off+1), off+int(b[off])
 				s[2] = uint32(off)
 			} else if off = m.Span((*[2]uint32)(s[1:3]), off, fault.CompactString, "Name", i); off < 0 {
@@ -649,11 +651,11 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "TopicId:16@10+ IsInternal:1", i)
 		}
 		off += size1
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*18 < len(b)-off && m.Next+(int(b[off])-1)*7 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*18 < len(b)-off && m.Next+(int(b[off])-1)*7 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 7
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 7, 18, fault.CompactCount, "Partitions", i); off < 0 {
 			return -1
@@ -663,14 +665,14 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponsePartitionFlexible(m, off, count, base); off < 0 {
 				return m.In("Partitions", i)
 			}
-			s = (*[6]uint32)(m.Index[at:])
+			s = (*[6]uint32)(m.Index[int(at) : int(at)+6])
 		}
 		s[3], s[4], s[5] = uint32(count), base, uint32(off)
 		if off > len(b)-4 {
 			return m.FailFixed(off, "TopicAuthorizedOperations:4", i)
 		}
 		off += 4
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -691,7 +693,7 @@ func parseResponseTopicLegacy(m *view.Core, off, n int, at uint32) int {
 		size2 = 4
 	}
 	for i := range n {
-		s := (*[6]uint32)(m.Index[at:])
+		s := (*[6]uint32)(m.Index[int(at) : int(at)+6])
 		s[0] = uint32(off)
 		if off > len(b)-2 {
 			return m.FailFixed(off, "ErrorCode:2", i)
@@ -721,7 +723,7 @@ func parseResponseTopicLegacy(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponsePartitionLegacy(m, off, count, base); off < 0 {
 				return m.In("Partitions", i)
 			}
-			s = (*[6]uint32)(m.Index[at:])
+			s = (*[6]uint32)(m.Index[int(at) : int(at)+6])
 		}
 		s[3], s[4], s[5] = uint32(count), base, uint32(off)
 		if off > len(b)-size2 {
@@ -736,31 +738,31 @@ func parseResponseTopicLegacy(m *view.Core, off, n int, at uint32) int {
 func parseResponsePartitionFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[7]uint32)(m.Index[at:])
+		s := (*[7]uint32)(m.Index[int(at) : int(at)+7])
 		s[0] = uint32(off)
 		if off > len(b)-14 {
 			return m.FailFixed(off, "ErrorCode:2 PartitionIndex:4 LeaderId:4 LeaderEpoch:4", i)
 		}
 		off += 14
-		if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
 			s[1], off = uint32(off+1), off+1+(int(b[off])-1)*4
 			s[2] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[1:3]), off, 4, fault.CompactCount, "ReplicaNodes", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
 			s[3], off = uint32(off+1), off+1+(int(b[off])-1)*4
 			s[4] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[3:5]), off, 4, fault.CompactCount, "IsrNodes", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
 			s[5], off = uint32(off+1), off+1+(int(b[off])-1)*4
 			s[6] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[5:7]), off, 4, fault.CompactCount, "OfflineReplicas", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -777,7 +779,7 @@ func parseResponsePartitionLegacy(m *view.Core, off, n int, at uint32) int {
 		size1 = 14
 	}
 	for i := range n {
-		s := (*[7]uint32)(m.Index[at:])
+		s := (*[7]uint32)(m.Index[int(at) : int(at)+7])
 		s[0] = uint32(off)
 		if off > len(b)-size1 {
 			return m.FailFixed(off, "ErrorCode:2 PartitionIndex:4 LeaderId:4 LeaderEpoch:4@7+", i)

@@ -7,6 +7,8 @@
 package pushtelemetry
 
 import (
+	"math"
+
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
@@ -27,7 +29,8 @@ type Request struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Request) Parse(body []byte, version int16) error {
-	if version != 0 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version != 0 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("PushTelemetryRequest", body, version, 0, 0); err != nil {
 			return err
 		}
@@ -89,7 +92,7 @@ func parseRequestFlexible(m *view.Core, s *[2]uint32) int {
 		return m.FailFixed(off, "ClientInstanceId:16 SubscriptionId:4 Terminating:1 CompressionType:1", -1)
 	}
 	off += 22
-	if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[0], off = uint32(off+1), off+int(b[off])
 		s[1] = uint32(off)
 	} else if n := view.TwoByte(b, off); n > 0 && n < len(b)-off {

@@ -9,6 +9,7 @@ package shareacknowledge
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -30,7 +31,8 @@ type Request struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Request) Parse(body []byte, version int16) error {
-	if version < 0 || version > 2 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 2 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("ShareAcknowledgeRequest", body, version, 0, 2); err != nil {
 			return err
 		}
@@ -146,14 +148,14 @@ func (l RequestTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTopics) At(i int) RequestTopic {
-	return RequestTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return RequestTopic{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}
 }
 
 // All iterates over the elements.
 func (l RequestTopics) All() iter.Seq[RequestTopic] {
 	return func(yield func(RequestTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(RequestTopic{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}) {
 				return
 			}
 		}
@@ -201,14 +203,14 @@ func (l RequestPartitions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestPartitions) At(i int) RequestPartition {
-	return RequestPartition{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):]), l.topic}
+	return RequestPartition{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4)), l.topic}
 }
 
 // All iterates over the elements.
 func (l RequestPartitions) All() iter.Seq[RequestPartition] {
 	return func(yield func(RequestPartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestPartition{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):]), l.topic}) {
+			if !yield(RequestPartition{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4)), l.topic}) {
 				return
 			}
 		}
@@ -256,14 +258,14 @@ func (l RequestAcknowledgementBatches) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestAcknowledgementBatches) At(i int) RequestAcknowledgementBatch {
-	return RequestAcknowledgementBatch{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}
+	return RequestAcknowledgementBatch{view.Of(l.m), (*[3]uint32)(l.m.Entry(l.l, i, 3))}
 }
 
 // All iterates over the elements.
 func (l RequestAcknowledgementBatches) All() iter.Seq[RequestAcknowledgementBatch] {
 	return func(yield func(RequestAcknowledgementBatch) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestAcknowledgementBatch{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}) {
+			if !yield(RequestAcknowledgementBatch{view.Of(l.m), (*[3]uint32)(l.m.Entry(l.l, i, 3))}) {
 				return
 			}
 		}
@@ -277,19 +279,19 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 		size1 = 5
 	}
 	off := 0
-	if off < len(b) && b[off] == 0 {
+	if uint(off) < uint(len(b)) && b[off] == 0 {
 		off++
 		s[0], s[1] = 0, uint32(off)
-	} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[0], off = uint32(off+1), off+int(b[off])
 		s[1] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactStringNullable, "GroupId", -1); off < 0 {
 		return -1
 	}
-	if off < len(b) && b[off] == 0 {
+	if uint(off) < uint(len(b)) && b[off] == 0 {
 		off++
 		s[2], s[3] = 0, uint32(off)
-	} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[2], off = uint32(off+1), off+int(b[off])
 		s[3] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactStringNullable, "MemberId", -1); off < 0 {
@@ -299,11 +301,11 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 		return m.FailFixed(off, "ShareSessionEpoch:4 IsRenewAck:1@2+", -1)
 	}
 	off += size1
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*18 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*18 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 18, fault.CompactCount, "Topics", -1); off < 0 {
 		return -1
@@ -321,17 +323,17 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		s[0] = uint32(off)
 		if off > len(b)-16 {
 			return m.FailFixed(off, "TopicId:16", i)
 		}
 		off += 16
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*6 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*6 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 6, fault.CompactCount, "Partitions", i); off < 0 {
 			return -1
@@ -341,10 +343,10 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseRequestPartitionFlexible(m, off, count, base); off < 0 {
 				return m.In("Partitions", i)
 			}
-			s = (*[4]uint32)(m.Index[at:])
+			s = (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		}
 		s[1], s[2], s[3] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -357,17 +359,17 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 func parseRequestPartitionFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		s[0] = uint32(off)
 		if off > len(b)-4 {
 			return m.FailFixed(off, "PartitionIndex:4", i)
 		}
 		off += 4
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*18 < len(b)-off && m.Next+(int(b[off])-1)*3 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*18 < len(b)-off && m.Next+(int(b[off])-1)*3 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 3
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 3, 18, fault.CompactCount, "AcknowledgementBatches", i); off < 0 {
 			return -1
@@ -377,10 +379,10 @@ func parseRequestPartitionFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseRequestAcknowledgementBatchFlexible(m, off, count, base); off < 0 {
 				return m.In("AcknowledgementBatches", i)
 			}
-			s = (*[4]uint32)(m.Index[at:])
+			s = (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		}
 		s[1], s[2], s[3] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -393,19 +395,19 @@ func parseRequestPartitionFlexible(m *view.Core, off, n int, at uint32) int {
 func parseRequestAcknowledgementBatchFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[3]uint32)(m.Index[at:])
+		s := (*[3]uint32)(m.Index[int(at) : int(at)+3])
 		s[0] = uint32(off)
 		if off > len(b)-16 {
 			return m.FailFixed(off, "FirstOffset:8 LastOffset:8", i)
 		}
 		off += 16
-		if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*1 < len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*1 < len(b)-off {
 			s[1], off = uint32(off+1), off+1+(int(b[off])-1)*1
 			s[2] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[1:3]), off, 1, fault.CompactCount, "AcknowledgeTypes", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1

@@ -4,6 +4,7 @@ package streamsgroupdescribe
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -22,7 +23,8 @@ type Response struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Response) Parse(body []byte, version int16) error {
-	if version < 0 || version > 1 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 1 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("StreamsGroupDescribeResponse", body, version, 0, 1); err != nil {
 			return err
 		}
@@ -181,14 +183,14 @@ func (l ResponseGroups) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseGroups) At(i int) ResponseGroup {
-	return ResponseGroup{view.Of(l.m), (*[15]uint32)(l.m.Index[l.l.Entry(i, 15):])}
+	return ResponseGroup{view.Of(l.m), (*[15]uint32)(l.m.Entry(l.l, i, 15))}
 }
 
 // All iterates over the elements.
 func (l ResponseGroups) All() iter.Seq[ResponseGroup] {
 	return func(yield func(ResponseGroup) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseGroup{view.Of(l.m), (*[15]uint32)(l.m.Index[l.l.Entry(i, 15):])}) {
+			if !yield(ResponseGroup{view.Of(l.m), (*[15]uint32)(l.m.Entry(l.l, i, 15))}) {
 				return
 			}
 		}
@@ -284,14 +286,14 @@ func (l ResponseTopologySubtopologies) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopologySubtopologies) At(i int) ResponseTopologySubtopology {
-	return ResponseTopologySubtopology{view.Of(l.m), (*[11]uint32)(l.m.Index[l.l.Entry(i, 11):])}
+	return ResponseTopologySubtopology{view.Of(l.m), (*[11]uint32)(l.m.Entry(l.l, i, 11))}
 }
 
 // All iterates over the elements.
 func (l ResponseTopologySubtopologies) All() iter.Seq[ResponseTopologySubtopology] {
 	return func(yield func(ResponseTopologySubtopology) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopologySubtopology{view.Of(l.m), (*[11]uint32)(l.m.Index[l.l.Entry(i, 11):])}) {
+			if !yield(ResponseTopologySubtopology{view.Of(l.m), (*[11]uint32)(l.m.Entry(l.l, i, 11))}) {
 				return
 			}
 		}
@@ -342,14 +344,14 @@ func (l ResponseTopicInfos) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopicInfos) At(i int) ResponseTopicInfo {
-	return ResponseTopicInfo{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return ResponseTopicInfo{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}
 }
 
 // All iterates over the elements.
 func (l ResponseTopicInfos) All() iter.Seq[ResponseTopicInfo] {
 	return func(yield func(ResponseTopicInfo) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopicInfo{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(ResponseTopicInfo{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}) {
 				return
 			}
 		}
@@ -389,14 +391,14 @@ func (l ResponseKeyValues) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseKeyValues) At(i int) ResponseKeyValue {
-	return ResponseKeyValue{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return ResponseKeyValue{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}
 }
 
 // All iterates over the elements.
 func (l ResponseKeyValues) All() iter.Seq[ResponseKeyValue] {
 	return func(yield func(ResponseKeyValue) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseKeyValue{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(ResponseKeyValue{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}) {
 				return
 			}
 		}
@@ -510,14 +512,14 @@ func (l ResponseMembers) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseMembers) At(i int) ResponseMember {
-	return ResponseMember{view.Of(l.m), (*[22]uint32)(l.m.Index[l.l.Entry(i, 22):])}
+	return ResponseMember{view.Of(l.m), (*[22]uint32)(l.m.Entry(l.l, i, 22))}
 }
 
 // All iterates over the elements.
 func (l ResponseMembers) All() iter.Seq[ResponseMember] {
 	return func(yield func(ResponseMember) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseMember{view.Of(l.m), (*[22]uint32)(l.m.Index[l.l.Entry(i, 22):])}) {
+			if !yield(ResponseMember{view.Of(l.m), (*[22]uint32)(l.m.Entry(l.l, i, 22))}) {
 				return
 			}
 		}
@@ -598,14 +600,14 @@ func (l ResponseTaskOffsets) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTaskOffsets) At(i int) ResponseTaskOffset {
-	return ResponseTaskOffset{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
+	return ResponseTaskOffset{view.Of(l.m), (*[2]uint32)(l.m.Entry(l.l, i, 2))}
 }
 
 // All iterates over the elements.
 func (l ResponseTaskOffsets) All() iter.Seq[ResponseTaskOffset] {
 	return func(yield func(ResponseTaskOffset) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTaskOffset{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
+			if !yield(ResponseTaskOffset{view.Of(l.m), (*[2]uint32)(l.m.Entry(l.l, i, 2))}) {
 				return
 			}
 		}
@@ -675,14 +677,14 @@ func (l ResponseTaskIDs) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTaskIDs) At(i int) ResponseTaskID {
-	return ResponseTaskID{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return ResponseTaskID{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}
 }
 
 // All iterates over the elements.
 func (l ResponseTaskIDs) All() iter.Seq[ResponseTaskID] {
 	return func(yield func(ResponseTaskID) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTaskID{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(ResponseTaskID{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}) {
 				return
 			}
 		}
@@ -765,14 +767,14 @@ func (l ResponseTopologyDescriptionSubtopologies) IsNull() bool { return l.l.IsN
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopologyDescriptionSubtopologies) At(i int) ResponseTopologyDescriptionSubtopology {
-	return ResponseTopologyDescriptionSubtopology{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return ResponseTopologyDescriptionSubtopology{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}
 }
 
 // All iterates over the elements.
 func (l ResponseTopologyDescriptionSubtopologies) All() iter.Seq[ResponseTopologyDescriptionSubtopology] {
 	return func(yield func(ResponseTopologyDescriptionSubtopology) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopologyDescriptionSubtopology{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(ResponseTopologyDescriptionSubtopology{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}) {
 				return
 			}
 		}
@@ -836,14 +838,14 @@ func (l ResponseTopologyDescriptionNodes) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopologyDescriptionNodes) At(i int) ResponseTopologyDescriptionNode {
-	return ResponseTopologyDescriptionNode{view.Of(l.m), (*[11]uint32)(l.m.Index[l.l.Entry(i, 11):])}
+	return ResponseTopologyDescriptionNode{view.Of(l.m), (*[11]uint32)(l.m.Entry(l.l, i, 11))}
 }
 
 // All iterates over the elements.
 func (l ResponseTopologyDescriptionNodes) All() iter.Seq[ResponseTopologyDescriptionNode] {
 	return func(yield func(ResponseTopologyDescriptionNode) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopologyDescriptionNode{view.Of(l.m), (*[11]uint32)(l.m.Index[l.l.Entry(i, 11):])}) {
+			if !yield(ResponseTopologyDescriptionNode{view.Of(l.m), (*[11]uint32)(l.m.Entry(l.l, i, 11))}) {
 				return
 			}
 		}
@@ -887,14 +889,14 @@ func (l ResponseGlobalStores) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseGlobalStores) At(i int) ResponseGlobalStore {
-	return ResponseGlobalStore{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}
+	return ResponseGlobalStore{view.Of(l.m), (*[3]uint32)(l.m.Entry(l.l, i, 3))}
 }
 
 // All iterates over the elements.
 func (l ResponseGlobalStores) All() iter.Seq[ResponseGlobalStore] {
 	return func(yield func(ResponseGlobalStore) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseGlobalStore{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}) {
+			if !yield(ResponseGlobalStore{view.Of(l.m), (*[3]uint32)(l.m.Entry(l.l, i, 3))}) {
 				return
 			}
 		}
@@ -908,11 +910,11 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		return m.FailFixed(off, "ThrottleTimeMs:4", -1)
 	}
 	off += 4
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*20 < len(b)-off && m.Next+(int(b[off])-1)*15 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*20 < len(b)-off && m.Next+(int(b[off])-1)*15 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 15
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 15, 20, fault.CompactCount, "Groups", -1); off < 0 {
 		return -1
@@ -934,28 +936,28 @@ func parseResponseGroupFlexible(m *view.Core, off, n int, at uint32) int {
 		size1 = 1
 	}
 	for i := range n {
-		s := (*[15]uint32)(m.Index[at:])
+		s := (*[15]uint32)(m.Index[int(at) : int(at)+15])
 		s[0] = uint32(off)
 		if off > len(b)-2 {
 			return m.FailFixed(off, "ErrorCode:2", i)
 		}
 		off += 2
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[1], s[2] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[1], off = uint32(off+1), off+int(b[off])
 			s[2] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[1:3]), off, fault.CompactStringNullable, "ErrorMessage", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[3], off = uint32(off+1), off+int(b[off])
 			s[4] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[3:5]), off, fault.CompactString, "GroupId", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[5], off = uint32(off+1), off+int(b[off])
 			s[6] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[5:7]), off, fault.CompactString, "GroupState", i); off < 0 {
@@ -977,14 +979,14 @@ func parseResponseGroupFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponseTopologyFlexible(m, off, 1, base); off < 0 {
 				return m.InField("Topology", i)
 			}
-			s = (*[15]uint32)(m.Index[at:])
+			s = (*[15]uint32)(m.Index[int(at) : int(at)+15])
 			s[7] = base
 		}
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*28 < len(b)-off && m.Next+(int(b[off])-1)*22 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*28 < len(b)-off && m.Next+(int(b[off])-1)*22 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 22
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 22, 28, fault.CompactCount, "Members", i); off < 0 {
 			return -1
@@ -994,7 +996,7 @@ func parseResponseGroupFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponseMemberFlexible(m, off, count, base); off < 0 {
 				return m.In("Members", i)
 			}
-			s = (*[15]uint32)(m.Index[at:])
+			s = (*[15]uint32)(m.Index[int(at) : int(at)+15])
 		}
 		s[8], s[9], s[10] = uint32(count), base, uint32(off)
 		if off > len(b)-4 {
@@ -1014,7 +1016,7 @@ func parseResponseGroupFlexible(m *view.Core, off, n int, at uint32) int {
 				if off = parseResponseTopologyDescriptionFlexible(m, off, 1, base); off < 0 {
 					return m.InField("TopologyDescription", i)
 				}
-				s = (*[15]uint32)(m.Index[at:])
+				s = (*[15]uint32)(m.Index[int(at) : int(at)+15])
 				s[11] = base
 			}
 			s[12] = uint32(off)
@@ -1026,10 +1028,10 @@ func parseResponseGroupFlexible(m *view.Core, off, n int, at uint32) int {
 		}
 		off += size1
 		if v >= 1 {
-			if off < len(b) && b[off] == 0 {
+			if uint(off) < uint(len(b)) && b[off] == 0 {
 				off++
 				s[13], s[14] = 0, uint32(off)
-			} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+			} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 				s[13], off = uint32(off+1), off+int(b[off])
 				s[14] = uint32(off)
 			} else if off = m.Span((*[2]uint32)(s[13:15]), off, fault.CompactStringNullable, "AssignorName", i); off < 0 {
@@ -1038,7 +1040,7 @@ func parseResponseGroupFlexible(m *view.Core, off, n int, at uint32) int {
 		} else {
 			s[14] = uint32(off)
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -1051,17 +1053,17 @@ func parseResponseGroupFlexible(m *view.Core, off, n int, at uint32) int {
 func parseResponseTopologyFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		s[0] = uint32(off)
 		if off > len(b)-4 {
 			return m.FailFixed(off, "Epoch:4", i)
 		}
 		off += 4
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*6 < len(b)-off && m.Next+(int(b[off])-1)*11 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*6 < len(b)-off && m.Next+(int(b[off])-1)*11 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 11
 			off++
-		} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) <= view.EmptyBase {
 			off, count, base = off+1, 0, uint32(b[off])
 		} else if off, count, base = m.Array(off, 11, 6, fault.CompactCountNullable, "Subtopologies", i); off < 0 {
 			return -1
@@ -1071,10 +1073,10 @@ func parseResponseTopologyFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponseTopologySubtopologyFlexible(m, off, count, base); off < 0 {
 				return m.In("Subtopologies", i)
 			}
-			s = (*[4]uint32)(m.Index[at:])
+			s = (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		}
 		s[1], s[2], s[3] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -1087,18 +1089,18 @@ func parseResponseTopologyFlexible(m *view.Core, off, n int, at uint32) int {
 func parseResponseTopologySubtopologyFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[11]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[11]uint32)(m.Index[int(at) : int(at)+11])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "SubtopologyId", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 2
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "SourceTopics", i); off < 0 {
 			return -1
@@ -1108,14 +1110,14 @@ func parseResponseTopologySubtopologyFlexible(m *view.Core, off, n int, at uint3
 			if off = m.StringElements(off, count, base, fault.CompactString, "SourceTopics", i); off < 0 {
 				return -1
 			}
-			s = (*[11]uint32)(m.Index[at:])
+			s = (*[11]uint32)(m.Index[int(at) : int(at)+11])
 		}
 		s[2], s[3] = uint32(count), base
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 2
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "RepartitionSinkTopics", i); off < 0 {
 			return -1
@@ -1125,14 +1127,14 @@ func parseResponseTopologySubtopologyFlexible(m *view.Core, off, n int, at uint3
 			if off = m.StringElements(off, count, base, fault.CompactString, "RepartitionSinkTopics", i); off < 0 {
 				return -1
 			}
-			s = (*[11]uint32)(m.Index[at:])
+			s = (*[11]uint32)(m.Index[int(at) : int(at)+11])
 		}
 		s[4], s[5] = uint32(count), base
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*9 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*9 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 9, fault.CompactCount, "StateChangelogTopics", i); off < 0 {
 			return -1
@@ -1142,14 +1144,14 @@ func parseResponseTopologySubtopologyFlexible(m *view.Core, off, n int, at uint3
 			if off = parseResponseTopicInfoFlexible(m, off, count, base); off < 0 {
 				return m.In("StateChangelogTopics", i)
 			}
-			s = (*[11]uint32)(m.Index[at:])
+			s = (*[11]uint32)(m.Index[int(at) : int(at)+11])
 		}
 		s[6], s[7] = uint32(count), base
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*9 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*9 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 9, fault.CompactCount, "RepartitionSourceTopics", i); off < 0 {
 			return -1
@@ -1159,10 +1161,10 @@ func parseResponseTopologySubtopologyFlexible(m *view.Core, off, n int, at uint3
 			if off = parseResponseTopicInfoFlexible(m, off, count, base); off < 0 {
 				return m.In("RepartitionSourceTopics", i)
 			}
-			s = (*[11]uint32)(m.Index[at:])
+			s = (*[11]uint32)(m.Index[int(at) : int(at)+11])
 		}
 		s[8], s[9], s[10] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -1175,8 +1177,8 @@ func parseResponseTopologySubtopologyFlexible(m *view.Core, off, n int, at uint3
 func parseResponseTopicInfoFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[5]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[5]uint32)(m.Index[int(at) : int(at)+5])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "Name", i); off < 0 {
@@ -1186,11 +1188,11 @@ func parseResponseTopicInfoFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "Partitions:4 ReplicationFactor:2", i)
 		}
 		off += 6
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "TopicConfigs", i); off < 0 {
 			return -1
@@ -1200,10 +1202,10 @@ func parseResponseTopicInfoFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponseKeyValueFlexible(m, off, count, base); off < 0 {
 				return m.In("TopicConfigs", i)
 			}
-			s = (*[5]uint32)(m.Index[at:])
+			s = (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		}
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -1216,20 +1218,20 @@ func parseResponseTopicInfoFlexible(m *view.Core, off, n int, at uint32) int {
 func parseResponseKeyValueFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "Key", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[2], off = uint32(off+1), off+int(b[off])
 			s[3] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactString, "Value", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -1242,8 +1244,8 @@ func parseResponseKeyValueFlexible(m *view.Core, off, n int, at uint32) int {
 func parseResponseMemberFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base, null := m.Body, 0, uint32(0), false
 	for i := range n {
-		s := (*[22]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[22]uint32)(m.Index[int(at) : int(at)+22])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "MemberId", i); off < 0 {
@@ -1253,31 +1255,31 @@ func parseResponseMemberFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "MemberEpoch:4", i)
 		}
 		off += 4
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[2], s[3] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[2], off = uint32(off+1), off+int(b[off])
 			s[3] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactStringNullable, "InstanceId", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[4], s[5] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[4], off = uint32(off+1), off+int(b[off])
 			s[5] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[4:6]), off, fault.CompactStringNullable, "RackId", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[6], off = uint32(off+1), off+int(b[off])
 			s[7] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[6:8]), off, fault.CompactString, "ClientId", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[8], off = uint32(off+1), off+int(b[off])
 			s[9] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[8:10]), off, fault.CompactString, "ClientHost", i); off < 0 {
@@ -1287,7 +1289,7 @@ func parseResponseMemberFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "TopologyEpoch:4", i)
 		}
 		off += 4
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[10], off = uint32(off+1), off+int(b[off])
 			s[11] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[10:12]), off, fault.CompactString, "ProcessId", i); off < 0 {
@@ -1305,14 +1307,14 @@ func parseResponseMemberFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponseUserEndpointFlexible(m, off, 1, base); off < 0 {
 				return m.InField("UserEndpoint", i)
 			}
-			s = (*[22]uint32)(m.Index[at:])
+			s = (*[22]uint32)(m.Index[int(at) : int(at)+22])
 			s[12] = base
 		}
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "ClientTags", i); off < 0 {
 			return -1
@@ -1322,14 +1324,14 @@ func parseResponseMemberFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponseKeyValueFlexible(m, off, count, base); off < 0 {
 				return m.In("ClientTags", i)
 			}
-			s = (*[22]uint32)(m.Index[at:])
+			s = (*[22]uint32)(m.Index[int(at) : int(at)+22])
 		}
 		s[13], s[14] = uint32(count), base
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*14 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*14 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 2
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 2, 14, fault.CompactCount, "TaskOffsets", i); off < 0 {
 			return -1
@@ -1339,14 +1341,14 @@ func parseResponseMemberFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponseTaskOffsetFlexible(m, off, count, base); off < 0 {
 				return m.In("TaskOffsets", i)
 			}
-			s = (*[22]uint32)(m.Index[at:])
+			s = (*[22]uint32)(m.Index[int(at) : int(at)+22])
 		}
 		s[15], s[16] = uint32(count), base
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*14 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*14 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 2
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 2, 14, fault.CompactCount, "TaskEndOffsets", i); off < 0 {
 			return -1
@@ -1356,7 +1358,7 @@ func parseResponseMemberFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponseTaskOffsetFlexible(m, off, count, base); off < 0 {
 				return m.In("TaskEndOffsets", i)
 			}
-			s = (*[22]uint32)(m.Index[at:])
+			s = (*[22]uint32)(m.Index[int(at) : int(at)+22])
 		}
 		s[17], s[18] = uint32(count), base
 		if off, base = m.One(off, 7, "Assignment", i); off < 0 {
@@ -1365,7 +1367,7 @@ func parseResponseMemberFlexible(m *view.Core, off, n int, at uint32) int {
 		if off = parseResponseAssignmentFlexible(m, off, 1, base); off < 0 {
 			return m.InField("Assignment", i)
 		}
-		s = (*[22]uint32)(m.Index[at:])
+		s = (*[22]uint32)(m.Index[int(at) : int(at)+22])
 		s[19] = base
 		if off, base = m.One(off, 7, "TargetAssignment", i); off < 0 {
 			return -1
@@ -1373,14 +1375,14 @@ func parseResponseMemberFlexible(m *view.Core, off, n int, at uint32) int {
 		if off = parseResponseAssignmentFlexible(m, off, 1, base); off < 0 {
 			return m.InField("TargetAssignment", i)
 		}
-		s = (*[22]uint32)(m.Index[at:])
+		s = (*[22]uint32)(m.Index[int(at) : int(at)+22])
 		s[20] = base
 		s[21] = uint32(off)
 		if off > len(b)-1 {
 			return m.FailFixed(off, "IsClassic:1", i)
 		}
 		off += 1
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -1393,8 +1395,8 @@ func parseResponseMemberFlexible(m *view.Core, off, n int, at uint32) int {
 func parseResponseUserEndpointFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[2]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[2]uint32)(m.Index[int(at) : int(at)+2])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "Host", i); off < 0 {
@@ -1404,7 +1406,7 @@ func parseResponseUserEndpointFlexible(m *view.Core, off, n int, at uint32) int 
 			return m.FailFixed(off, "Port:2", i)
 		}
 		off += 2
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -1417,8 +1419,8 @@ func parseResponseUserEndpointFlexible(m *view.Core, off, n int, at uint32) int 
 func parseResponseTaskOffsetFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[2]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[2]uint32)(m.Index[int(at) : int(at)+2])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "SubtopologyId", i); off < 0 {
@@ -1428,7 +1430,7 @@ func parseResponseTaskOffsetFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "Partition:4 Offset:8", i)
 		}
 		off += 12
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -1441,12 +1443,12 @@ func parseResponseTaskOffsetFlexible(m *view.Core, off, n int, at uint32) int {
 func parseResponseAssignmentFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[7]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+		s := (*[7]uint32)(m.Index[int(at) : int(at)+7])
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "ActiveTasks", i); off < 0 {
 			return -1
@@ -1456,14 +1458,14 @@ func parseResponseAssignmentFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponseTaskIDFlexible(m, off, count, base); off < 0 {
 				return m.In("ActiveTasks", i)
 			}
-			s = (*[7]uint32)(m.Index[at:])
+			s = (*[7]uint32)(m.Index[int(at) : int(at)+7])
 		}
 		s[0], s[1] = uint32(count), base
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "StandbyTasks", i); off < 0 {
 			return -1
@@ -1473,14 +1475,14 @@ func parseResponseAssignmentFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponseTaskIDFlexible(m, off, count, base); off < 0 {
 				return m.In("StandbyTasks", i)
 			}
-			s = (*[7]uint32)(m.Index[at:])
+			s = (*[7]uint32)(m.Index[int(at) : int(at)+7])
 		}
 		s[2], s[3] = uint32(count), base
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "WarmupTasks", i); off < 0 {
 			return -1
@@ -1490,10 +1492,10 @@ func parseResponseAssignmentFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponseTaskIDFlexible(m, off, count, base); off < 0 {
 				return m.In("WarmupTasks", i)
 			}
-			s = (*[7]uint32)(m.Index[at:])
+			s = (*[7]uint32)(m.Index[int(at) : int(at)+7])
 		}
 		s[4], s[5], s[6] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -1506,20 +1508,20 @@ func parseResponseAssignmentFlexible(m *view.Core, off, n int, at uint32) int {
 func parseResponseTaskIDFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "SubtopologyId", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
 			s[2], off = uint32(off+1), off+1+(int(b[off])-1)*4
 			s[3] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[2:4]), off, 4, fault.CompactCount, "Partitions", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -1532,12 +1534,12 @@ func parseResponseTaskIDFlexible(m *view.Core, off, n int, at uint32) int {
 func parseResponseTopologyDescriptionFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[5]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
+		s := (*[5]uint32)(m.Index[int(at) : int(at)+5])
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "Subtopologies", i); off < 0 {
 			return -1
@@ -1547,14 +1549,14 @@ func parseResponseTopologyDescriptionFlexible(m *view.Core, off, n int, at uint3
 			if off = parseResponseTopologyDescriptionSubtopologyFlexible(m, off, count, base); off < 0 {
 				return m.In("Subtopologies", i)
 			}
-			s = (*[5]uint32)(m.Index[at:])
+			s = (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		}
 		s[0], s[1] = uint32(count), base
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*15 < len(b)-off && m.Next+(int(b[off])-1)*3 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*15 < len(b)-off && m.Next+(int(b[off])-1)*3 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 3
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 3, 15, fault.CompactCount, "GlobalStores", i); off < 0 {
 			return -1
@@ -1564,10 +1566,10 @@ func parseResponseTopologyDescriptionFlexible(m *view.Core, off, n int, at uint3
 			if off = parseResponseGlobalStoreFlexible(m, off, count, base); off < 0 {
 				return m.In("GlobalStores", i)
 			}
-			s = (*[5]uint32)(m.Index[at:])
+			s = (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		}
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -1580,18 +1582,18 @@ func parseResponseTopologyDescriptionFlexible(m *view.Core, off, n int, at uint3
 func parseResponseTopologyDescriptionSubtopologyFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[5]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[5]uint32)(m.Index[int(at) : int(at)+5])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "SubtopologyId", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*7 < len(b)-off && m.Next+(int(b[off])-1)*11 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*7 < len(b)-off && m.Next+(int(b[off])-1)*11 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 11
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 11, 7, fault.CompactCount, "Nodes", i); off < 0 {
 			return -1
@@ -1601,10 +1603,10 @@ func parseResponseTopologyDescriptionSubtopologyFlexible(m *view.Core, off, n in
 			if off = parseResponseTopologyDescriptionNodeFlexible(m, off, count, base); off < 0 {
 				return m.In("Nodes", i)
 			}
-			s = (*[5]uint32)(m.Index[at:])
+			s = (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		}
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -1617,8 +1619,8 @@ func parseResponseTopologyDescriptionSubtopologyFlexible(m *view.Core, off, n in
 func parseResponseTopologyDescriptionNodeFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[11]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[11]uint32)(m.Index[int(at) : int(at)+11])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "Name", i); off < 0 {
@@ -1628,11 +1630,11 @@ func parseResponseTopologyDescriptionNodeFlexible(m *view.Core, off, n int, at u
 			return m.FailFixed(off, "NodeType:1", i)
 		}
 		off += 1
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 2
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "SourceTopics", i); off < 0 {
 			return -1
@@ -1642,23 +1644,23 @@ func parseResponseTopologyDescriptionNodeFlexible(m *view.Core, off, n int, at u
 			if off = m.StringElements(off, count, base, fault.CompactString, "SourceTopics", i); off < 0 {
 				return -1
 			}
-			s = (*[11]uint32)(m.Index[at:])
+			s = (*[11]uint32)(m.Index[int(at) : int(at)+11])
 		}
 		s[2], s[3] = uint32(count), base
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[4], s[5] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[4], off = uint32(off+1), off+int(b[off])
 			s[5] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[4:6]), off, fault.CompactStringNullable, "SinkTopic", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 2
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "Stores", i); off < 0 {
 			return -1
@@ -1668,14 +1670,14 @@ func parseResponseTopologyDescriptionNodeFlexible(m *view.Core, off, n int, at u
 			if off = m.StringElements(off, count, base, fault.CompactString, "Stores", i); off < 0 {
 				return -1
 			}
-			s = (*[11]uint32)(m.Index[at:])
+			s = (*[11]uint32)(m.Index[int(at) : int(at)+11])
 		}
 		s[6], s[7] = uint32(count), base
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 2
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "Successors", i); off < 0 {
 			return -1
@@ -1685,10 +1687,10 @@ func parseResponseTopologyDescriptionNodeFlexible(m *view.Core, off, n int, at u
 			if off = m.StringElements(off, count, base, fault.CompactString, "Successors", i); off < 0 {
 				return -1
 			}
-			s = (*[11]uint32)(m.Index[at:])
+			s = (*[11]uint32)(m.Index[int(at) : int(at)+11])
 		}
 		s[8], s[9], s[10] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -1701,14 +1703,14 @@ func parseResponseTopologyDescriptionNodeFlexible(m *view.Core, off, n int, at u
 func parseResponseGlobalStoreFlexible(m *view.Core, off, n int, at uint32) int {
 	b, base := m.Body, uint32(0)
 	for i := range n {
-		s := (*[3]uint32)(m.Index[at:])
+		s := (*[3]uint32)(m.Index[int(at) : int(at)+3])
 		if off, base = m.One(off, 11, "Source", i); off < 0 {
 			return -1
 		}
 		if off = parseResponseTopologyDescriptionNodeFlexible(m, off, 1, base); off < 0 {
 			return m.InField("Source", i)
 		}
-		s = (*[3]uint32)(m.Index[at:])
+		s = (*[3]uint32)(m.Index[int(at) : int(at)+3])
 		s[0] = base
 		if off, base = m.One(off, 11, "Processor", i); off < 0 {
 			return -1
@@ -1716,10 +1718,10 @@ func parseResponseGlobalStoreFlexible(m *view.Core, off, n int, at uint32) int {
 		if off = parseResponseTopologyDescriptionNodeFlexible(m, off, 1, base); off < 0 {
 			return m.InField("Processor", i)
 		}
-		s = (*[3]uint32)(m.Index[at:])
+		s = (*[3]uint32)(m.Index[int(at) : int(at)+3])
 		s[1] = base
 		s[2] = uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1

@@ -10,6 +10,7 @@ package streamsgroupheartbeat
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -44,7 +45,8 @@ type Request struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Request) Parse(body []byte, version int16) error {
-	if version < 0 || version > 1 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 1 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("StreamsGroupHeartbeatRequest", body, version, 0, 1); err != nil {
 			return err
 		}
@@ -272,14 +274,14 @@ func (l RequestSubtopologies) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestSubtopologies) At(i int) RequestSubtopology {
-	return RequestSubtopology{view.Of(l.m), (*[15]uint32)(l.m.Index[l.l.Entry(i, 15):])}
+	return RequestSubtopology{view.Of(l.m), (*[15]uint32)(l.m.Entry(l.l, i, 15))}
 }
 
 // All iterates over the elements.
 func (l RequestSubtopologies) All() iter.Seq[RequestSubtopology] {
 	return func(yield func(RequestSubtopology) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestSubtopology{view.Of(l.m), (*[15]uint32)(l.m.Index[l.l.Entry(i, 15):])}) {
+			if !yield(RequestSubtopology{view.Of(l.m), (*[15]uint32)(l.m.Entry(l.l, i, 15))}) {
 				return
 			}
 		}
@@ -330,14 +332,14 @@ func (l RequestTopicInfos) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTopicInfos) At(i int) RequestTopicInfo {
-	return RequestTopicInfo{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return RequestTopicInfo{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}
 }
 
 // All iterates over the elements.
 func (l RequestTopicInfos) All() iter.Seq[RequestTopicInfo] {
 	return func(yield func(RequestTopicInfo) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTopicInfo{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(RequestTopicInfo{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}) {
 				return
 			}
 		}
@@ -376,14 +378,14 @@ func (l RequestKeyValues) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestKeyValues) At(i int) RequestKeyValue {
-	return RequestKeyValue{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return RequestKeyValue{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}
 }
 
 // All iterates over the elements.
 func (l RequestKeyValues) All() iter.Seq[RequestKeyValue] {
 	return func(yield func(RequestKeyValue) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestKeyValue{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(RequestKeyValue{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}) {
 				return
 			}
 		}
@@ -436,14 +438,14 @@ func (l RequestCopartitionGroups) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestCopartitionGroups) At(i int) RequestCopartitionGroup {
-	return RequestCopartitionGroup{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
+	return RequestCopartitionGroup{view.Of(l.m), (*[6]uint32)(l.m.Entry(l.l, i, 6))}
 }
 
 // All iterates over the elements.
 func (l RequestCopartitionGroups) All() iter.Seq[RequestCopartitionGroup] {
 	return func(yield func(RequestCopartitionGroup) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestCopartitionGroup{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
+			if !yield(RequestCopartitionGroup{view.Of(l.m), (*[6]uint32)(l.m.Entry(l.l, i, 6))}) {
 				return
 			}
 		}
@@ -484,14 +486,14 @@ func (l RequestTaskIDs) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTaskIDs) At(i int) RequestTaskID {
-	return RequestTaskID{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return RequestTaskID{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}
 }
 
 // All iterates over the elements.
 func (l RequestTaskIDs) All() iter.Seq[RequestTaskID] {
 	return func(yield func(RequestTaskID) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTaskID{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(RequestTaskID{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}) {
 				return
 			}
 		}
@@ -572,14 +574,14 @@ func (l RequestTaskOffsets) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTaskOffsets) At(i int) RequestTaskOffset {
-	return RequestTaskOffset{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
+	return RequestTaskOffset{view.Of(l.m), (*[2]uint32)(l.m.Entry(l.l, i, 2))}
 }
 
 // All iterates over the elements.
 func (l RequestTaskOffsets) All() iter.Seq[RequestTaskOffset] {
 	return func(yield func(RequestTaskOffset) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTaskOffset{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
+			if !yield(RequestTaskOffset{view.Of(l.m), (*[2]uint32)(l.m.Entry(l.l, i, 2))}) {
 				return
 			}
 		}
@@ -589,13 +591,13 @@ func (l RequestTaskOffsets) All() iter.Seq[RequestTaskOffset] {
 func parseRequestFlexible(m *view.Core, s *[25]uint32) int {
 	b, count, base, null := m.Body, 0, uint32(0), false
 	off := 0
-	if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[0], off = uint32(off+1), off+int(b[off])
 		s[1] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "GroupId", -1); off < 0 {
 		return -1
 	}
-	if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[2], off = uint32(off+1), off+int(b[off])
 		s[3] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactString, "MemberId", -1); off < 0 {
@@ -605,19 +607,19 @@ func parseRequestFlexible(m *view.Core, s *[25]uint32) int {
 		return m.FailFixed(off, "MemberEpoch:4 EndpointInformationEpoch:4", -1)
 	}
 	off += 8
-	if off < len(b) && b[off] == 0 {
+	if uint(off) < uint(len(b)) && b[off] == 0 {
 		off++
 		s[4], s[5] = 0, uint32(off)
-	} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[4], off = uint32(off+1), off+int(b[off])
 		s[5] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[4:6]), off, fault.CompactStringNullable, "InstanceId", -1); off < 0 {
 		return -1
 	}
-	if off < len(b) && b[off] == 0 {
+	if uint(off) < uint(len(b)) && b[off] == 0 {
 		off++
 		s[6], s[7] = 0, uint32(off)
-	} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[6], off = uint32(off+1), off+int(b[off])
 		s[7] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[6:8]), off, fault.CompactStringNullable, "RackId", -1); off < 0 {
@@ -641,11 +643,11 @@ func parseRequestFlexible(m *view.Core, s *[25]uint32) int {
 		}
 		s[8] = base
 	}
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
-	} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) <= view.EmptyBase {
 		off, count, base = off+1, 0, uint32(b[off])
 	} else if off, count, base = m.Array(off, 4, 3, fault.CompactCountNullable, "ActiveTasks", -1); off < 0 {
 		return -1
@@ -657,11 +659,11 @@ func parseRequestFlexible(m *view.Core, s *[25]uint32) int {
 		}
 	}
 	s[9], s[10] = uint32(count), base
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
-	} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) <= view.EmptyBase {
 		off, count, base = off+1, 0, uint32(b[off])
 	} else if off, count, base = m.Array(off, 4, 3, fault.CompactCountNullable, "StandbyTasks", -1); off < 0 {
 		return -1
@@ -673,11 +675,11 @@ func parseRequestFlexible(m *view.Core, s *[25]uint32) int {
 		}
 	}
 	s[11], s[12] = uint32(count), base
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
-	} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) <= view.EmptyBase {
 		off, count, base = off+1, 0, uint32(b[off])
 	} else if off, count, base = m.Array(off, 4, 3, fault.CompactCountNullable, "WarmupTasks", -1); off < 0 {
 		return -1
@@ -689,10 +691,10 @@ func parseRequestFlexible(m *view.Core, s *[25]uint32) int {
 		}
 	}
 	s[13], s[14] = uint32(count), base
-	if off < len(b) && b[off] == 0 {
+	if uint(off) < uint(len(b)) && b[off] == 0 {
 		off++
 		s[15], s[16] = 0, uint32(off)
-	} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[15], off = uint32(off+1), off+int(b[off])
 		s[16] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[15:17]), off, fault.CompactStringNullable, "ProcessId", -1); off < 0 {
@@ -712,11 +714,11 @@ func parseRequestFlexible(m *view.Core, s *[25]uint32) int {
 		}
 		s[17] = base
 	}
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
-	} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) <= view.EmptyBase {
 		off, count, base = off+1, 0, uint32(b[off])
 	} else if off, count, base = m.Array(off, 4, 3, fault.CompactCountNullable, "ClientTags", -1); off < 0 {
 		return -1
@@ -728,11 +730,11 @@ func parseRequestFlexible(m *view.Core, s *[25]uint32) int {
 		}
 	}
 	s[18], s[19] = uint32(count), base
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*14 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*14 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 2
 		off++
-	} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) <= view.EmptyBase {
 		off, count, base = off+1, 0, uint32(b[off])
 	} else if off, count, base = m.Array(off, 2, 14, fault.CompactCountNullable, "TaskOffsets", -1); off < 0 {
 		return -1
@@ -744,11 +746,11 @@ func parseRequestFlexible(m *view.Core, s *[25]uint32) int {
 		}
 	}
 	s[20], s[21] = uint32(count), base
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*14 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*14 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 2
 		off++
-	} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) <= view.EmptyBase {
 		off, count, base = off+1, 0, uint32(b[off])
 	} else if off, count, base = m.Array(off, 2, 14, fault.CompactCountNullable, "TaskEndOffsets", -1); off < 0 {
 		return -1
@@ -770,17 +772,17 @@ func parseRequestFlexible(m *view.Core, s *[25]uint32) int {
 func parseRequestTopologyFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		s[0] = uint32(off)
 		if off > len(b)-4 {
 			return m.FailFixed(off, "Epoch:4", i)
 		}
 		off += 4
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*8 < len(b)-off && m.Next+(int(b[off])-1)*15 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*8 < len(b)-off && m.Next+(int(b[off])-1)*15 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 15
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 15, 8, fault.CompactCount, "Subtopologies", i); off < 0 {
 			return -1
@@ -790,10 +792,10 @@ func parseRequestTopologyFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseRequestSubtopologyFlexible(m, off, count, base); off < 0 {
 				return m.In("Subtopologies", i)
 			}
-			s = (*[4]uint32)(m.Index[at:])
+			s = (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		}
 		s[1], s[2], s[3] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -806,18 +808,18 @@ func parseRequestTopologyFlexible(m *view.Core, off, n int, at uint32) int {
 func parseRequestSubtopologyFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[15]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[15]uint32)(m.Index[int(at) : int(at)+15])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "SubtopologyId", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 2
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "SourceTopics", i); off < 0 {
 			return -1
@@ -827,14 +829,14 @@ func parseRequestSubtopologyFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = m.StringElements(off, count, base, fault.CompactString, "SourceTopics", i); off < 0 {
 				return -1
 			}
-			s = (*[15]uint32)(m.Index[at:])
+			s = (*[15]uint32)(m.Index[int(at) : int(at)+15])
 		}
 		s[2], s[3] = uint32(count), base
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 2
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "SourceTopicRegex", i); off < 0 {
 			return -1
@@ -844,14 +846,14 @@ func parseRequestSubtopologyFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = m.StringElements(off, count, base, fault.CompactString, "SourceTopicRegex", i); off < 0 {
 				return -1
 			}
-			s = (*[15]uint32)(m.Index[at:])
+			s = (*[15]uint32)(m.Index[int(at) : int(at)+15])
 		}
 		s[4], s[5] = uint32(count), base
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*9 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*9 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 9, fault.CompactCount, "StateChangelogTopics", i); off < 0 {
 			return -1
@@ -861,14 +863,14 @@ func parseRequestSubtopologyFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseRequestTopicInfoFlexible(m, off, count, base); off < 0 {
 				return m.In("StateChangelogTopics", i)
 			}
-			s = (*[15]uint32)(m.Index[at:])
+			s = (*[15]uint32)(m.Index[int(at) : int(at)+15])
 		}
 		s[6], s[7] = uint32(count), base
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 2
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "RepartitionSinkTopics", i); off < 0 {
 			return -1
@@ -878,14 +880,14 @@ func parseRequestSubtopologyFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = m.StringElements(off, count, base, fault.CompactString, "RepartitionSinkTopics", i); off < 0 {
 				return -1
 			}
-			s = (*[15]uint32)(m.Index[at:])
+			s = (*[15]uint32)(m.Index[int(at) : int(at)+15])
 		}
 		s[8], s[9] = uint32(count), base
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*9 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*9 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 9, fault.CompactCount, "RepartitionSourceTopics", i); off < 0 {
 			return -1
@@ -895,14 +897,14 @@ func parseRequestSubtopologyFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseRequestTopicInfoFlexible(m, off, count, base); off < 0 {
 				return m.In("RepartitionSourceTopics", i)
 			}
-			s = (*[15]uint32)(m.Index[at:])
+			s = (*[15]uint32)(m.Index[int(at) : int(at)+15])
 		}
 		s[10], s[11] = uint32(count), base
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*4 < len(b)-off && m.Next+(int(b[off])-1)*6 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*4 < len(b)-off && m.Next+(int(b[off])-1)*6 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 6
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 6, 4, fault.CompactCount, "CopartitionGroups", i); off < 0 {
 			return -1
@@ -912,10 +914,10 @@ func parseRequestSubtopologyFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseRequestCopartitionGroupFlexible(m, off, count, base); off < 0 {
 				return m.In("CopartitionGroups", i)
 			}
-			s = (*[15]uint32)(m.Index[at:])
+			s = (*[15]uint32)(m.Index[int(at) : int(at)+15])
 		}
 		s[12], s[13], s[14] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -928,8 +930,8 @@ func parseRequestSubtopologyFlexible(m *view.Core, off, n int, at uint32) int {
 func parseRequestTopicInfoFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[5]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[5]uint32)(m.Index[int(at) : int(at)+5])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "Name", i); off < 0 {
@@ -939,11 +941,11 @@ func parseRequestTopicInfoFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "Partitions:4 ReplicationFactor:2", i)
 		}
 		off += 6
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "TopicConfigs", i); off < 0 {
 			return -1
@@ -953,10 +955,10 @@ func parseRequestTopicInfoFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseRequestKeyValueFlexible(m, off, count, base); off < 0 {
 				return m.In("TopicConfigs", i)
 			}
-			s = (*[5]uint32)(m.Index[at:])
+			s = (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		}
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -969,20 +971,20 @@ func parseRequestTopicInfoFlexible(m *view.Core, off, n int, at uint32) int {
 func parseRequestKeyValueFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "Key", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[2], off = uint32(off+1), off+int(b[off])
 			s[3] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactString, "Value", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -995,26 +997,26 @@ func parseRequestKeyValueFlexible(m *view.Core, off, n int, at uint32) int {
 func parseRequestCopartitionGroupFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[6]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*2 < len(b)-off {
+		s := (*[6]uint32)(m.Index[int(at) : int(at)+6])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*2 < len(b)-off {
 			s[0], off = uint32(off+1), off+1+(int(b[off])-1)*2
 			s[1] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[0:2]), off, 2, fault.CompactCount, "SourceTopics", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*2 < len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*2 < len(b)-off {
 			s[2], off = uint32(off+1), off+1+(int(b[off])-1)*2
 			s[3] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[2:4]), off, 2, fault.CompactCount, "SourceTopicRegex", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*2 < len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*2 < len(b)-off {
 			s[4], off = uint32(off+1), off+1+(int(b[off])-1)*2
 			s[5] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[4:6]), off, 2, fault.CompactCount, "RepartitionSourceTopics", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -1027,14 +1029,14 @@ func parseRequestCopartitionGroupFlexible(m *view.Core, off, n int, at uint32) i
 func parseRequestTaskIDFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "SubtopologyId", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
 			s[2], off = uint32(off+1), off+1+(int(b[off])-1)*4
 			s[3] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[2:4]), off, 4, fault.CompactCount, "Partitions", i); off < 0 {
@@ -1043,7 +1045,7 @@ func parseRequestTaskIDFlexible(m *view.Core, off, n int, at uint32) int {
 		if s[2] != view.NullBase {
 			m.Cost += int64(s[3]-s[2]) * (view.LeastCost / 4)
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -1056,8 +1058,8 @@ func parseRequestTaskIDFlexible(m *view.Core, off, n int, at uint32) int {
 func parseRequestUserEndpointFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[2]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[2]uint32)(m.Index[int(at) : int(at)+2])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "Host", i); off < 0 {
@@ -1067,7 +1069,7 @@ func parseRequestUserEndpointFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "Port:2", i)
 		}
 		off += 2
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -1080,8 +1082,8 @@ func parseRequestUserEndpointFlexible(m *view.Core, off, n int, at uint32) int {
 func parseRequestTaskOffsetFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[2]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[2]uint32)(m.Index[int(at) : int(at)+2])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "SubtopologyId", i); off < 0 {
@@ -1091,7 +1093,7 @@ func parseRequestTaskOffsetFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "Partition:4 Offset:8", i)
 		}
 		off += 12
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1

@@ -9,6 +9,7 @@ package streamsgrouptopologydescriptionupdate
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -29,7 +30,8 @@ type Request struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Request) Parse(body []byte, version int16) error {
-	if version != 0 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version != 0 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("StreamsGroupTopologyDescriptionUpdateRequest", body, version, 0, 0); err != nil {
 			return err
 		}
@@ -140,14 +142,14 @@ func (l RequestSubtopologies) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestSubtopologies) At(i int) RequestSubtopology {
-	return RequestSubtopology{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return RequestSubtopology{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}
 }
 
 // All iterates over the elements.
 func (l RequestSubtopologies) All() iter.Seq[RequestSubtopology] {
 	return func(yield func(RequestSubtopology) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestSubtopology{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(RequestSubtopology{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}) {
 				return
 			}
 		}
@@ -211,14 +213,14 @@ func (l RequestTopologyDescriptionNodes) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTopologyDescriptionNodes) At(i int) RequestTopologyDescriptionNode {
-	return RequestTopologyDescriptionNode{view.Of(l.m), (*[11]uint32)(l.m.Index[l.l.Entry(i, 11):])}
+	return RequestTopologyDescriptionNode{view.Of(l.m), (*[11]uint32)(l.m.Entry(l.l, i, 11))}
 }
 
 // All iterates over the elements.
 func (l RequestTopologyDescriptionNodes) All() iter.Seq[RequestTopologyDescriptionNode] {
 	return func(yield func(RequestTopologyDescriptionNode) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTopologyDescriptionNode{view.Of(l.m), (*[11]uint32)(l.m.Index[l.l.Entry(i, 11):])}) {
+			if !yield(RequestTopologyDescriptionNode{view.Of(l.m), (*[11]uint32)(l.m.Entry(l.l, i, 11))}) {
 				return
 			}
 		}
@@ -262,14 +264,14 @@ func (l RequestGlobalStores) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestGlobalStores) At(i int) RequestGlobalStore {
-	return RequestGlobalStore{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}
+	return RequestGlobalStore{view.Of(l.m), (*[3]uint32)(l.m.Entry(l.l, i, 3))}
 }
 
 // All iterates over the elements.
 func (l RequestGlobalStores) All() iter.Seq[RequestGlobalStore] {
 	return func(yield func(RequestGlobalStore) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestGlobalStore{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}) {
+			if !yield(RequestGlobalStore{view.Of(l.m), (*[3]uint32)(l.m.Entry(l.l, i, 3))}) {
 				return
 			}
 		}
@@ -279,13 +281,13 @@ func (l RequestGlobalStores) All() iter.Seq[RequestGlobalStore] {
 func parseRequestFlexible(m *view.Core, s *[6]uint32) int {
 	b, base := m.Body, uint32(0)
 	off := 0
-	if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[0], off = uint32(off+1), off+int(b[off])
 		s[1] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "GroupId", -1); off < 0 {
 		return -1
 	}
-	if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+	if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[2], off = uint32(off+1), off+int(b[off])
 		s[3] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactString, "MemberId", -1); off < 0 {
@@ -309,12 +311,12 @@ func parseRequestFlexible(m *view.Core, s *[6]uint32) int {
 func parseRequestTopologyDescriptionFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[5]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
+		s := (*[5]uint32)(m.Index[int(at) : int(at)+5])
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "Subtopologies", i); off < 0 {
 			return -1
@@ -324,14 +326,14 @@ func parseRequestTopologyDescriptionFlexible(m *view.Core, off, n int, at uint32
 			if off = parseRequestSubtopologyFlexible(m, off, count, base); off < 0 {
 				return m.In("Subtopologies", i)
 			}
-			s = (*[5]uint32)(m.Index[at:])
+			s = (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		}
 		s[0], s[1] = uint32(count), base
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*15 < len(b)-off && m.Next+(int(b[off])-1)*3 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*15 < len(b)-off && m.Next+(int(b[off])-1)*3 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 3
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 3, 15, fault.CompactCount, "GlobalStores", i); off < 0 {
 			return -1
@@ -341,10 +343,10 @@ func parseRequestTopologyDescriptionFlexible(m *view.Core, off, n int, at uint32
 			if off = parseRequestGlobalStoreFlexible(m, off, count, base); off < 0 {
 				return m.In("GlobalStores", i)
 			}
-			s = (*[5]uint32)(m.Index[at:])
+			s = (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		}
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -357,18 +359,18 @@ func parseRequestTopologyDescriptionFlexible(m *view.Core, off, n int, at uint32
 func parseRequestSubtopologyFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[5]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[5]uint32)(m.Index[int(at) : int(at)+5])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "SubtopologyId", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*7 < len(b)-off && m.Next+(int(b[off])-1)*11 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*7 < len(b)-off && m.Next+(int(b[off])-1)*11 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 11
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 11, 7, fault.CompactCount, "Nodes", i); off < 0 {
 			return -1
@@ -378,10 +380,10 @@ func parseRequestSubtopologyFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseRequestTopologyDescriptionNodeFlexible(m, off, count, base); off < 0 {
 				return m.In("Nodes", i)
 			}
-			s = (*[5]uint32)(m.Index[at:])
+			s = (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		}
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -394,8 +396,8 @@ func parseRequestSubtopologyFlexible(m *view.Core, off, n int, at uint32) int {
 func parseRequestTopologyDescriptionNodeFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[11]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[11]uint32)(m.Index[int(at) : int(at)+11])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "Name", i); off < 0 {
@@ -405,11 +407,11 @@ func parseRequestTopologyDescriptionNodeFlexible(m *view.Core, off, n int, at ui
 			return m.FailFixed(off, "NodeType:1", i)
 		}
 		off += 1
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 2
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "SourceTopics", i); off < 0 {
 			return -1
@@ -419,23 +421,23 @@ func parseRequestTopologyDescriptionNodeFlexible(m *view.Core, off, n int, at ui
 			if off = m.StringElements(off, count, base, fault.CompactString, "SourceTopics", i); off < 0 {
 				return -1
 			}
-			s = (*[11]uint32)(m.Index[at:])
+			s = (*[11]uint32)(m.Index[int(at) : int(at)+11])
 		}
 		s[2], s[3] = uint32(count), base
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[4], s[5] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[4], off = uint32(off+1), off+int(b[off])
 			s[5] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[4:6]), off, fault.CompactStringNullable, "SinkTopic", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 2
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "Stores", i); off < 0 {
 			return -1
@@ -445,14 +447,14 @@ func parseRequestTopologyDescriptionNodeFlexible(m *view.Core, off, n int, at ui
 			if off = m.StringElements(off, count, base, fault.CompactString, "Stores", i); off < 0 {
 				return -1
 			}
-			s = (*[11]uint32)(m.Index[at:])
+			s = (*[11]uint32)(m.Index[int(at) : int(at)+11])
 		}
 		s[6], s[7] = uint32(count), base
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 2
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "Successors", i); off < 0 {
 			return -1
@@ -462,10 +464,10 @@ func parseRequestTopologyDescriptionNodeFlexible(m *view.Core, off, n int, at ui
 			if off = m.StringElements(off, count, base, fault.CompactString, "Successors", i); off < 0 {
 				return -1
 			}
-			s = (*[11]uint32)(m.Index[at:])
+			s = (*[11]uint32)(m.Index[int(at) : int(at)+11])
 		}
 		s[8], s[9], s[10] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -478,14 +480,14 @@ func parseRequestTopologyDescriptionNodeFlexible(m *view.Core, off, n int, at ui
 func parseRequestGlobalStoreFlexible(m *view.Core, off, n int, at uint32) int {
 	b, base := m.Body, uint32(0)
 	for i := range n {
-		s := (*[3]uint32)(m.Index[at:])
+		s := (*[3]uint32)(m.Index[int(at) : int(at)+3])
 		if off, base = m.One(off, 11, "Source", i); off < 0 {
 			return -1
 		}
 		if off = parseRequestTopologyDescriptionNodeFlexible(m, off, 1, base); off < 0 {
 			return m.InField("Source", i)
 		}
-		s = (*[3]uint32)(m.Index[at:])
+		s = (*[3]uint32)(m.Index[int(at) : int(at)+3])
 		s[0] = base
 		if off, base = m.One(off, 11, "Processor", i); off < 0 {
 			return -1
@@ -493,10 +495,10 @@ func parseRequestGlobalStoreFlexible(m *view.Core, off, n int, at uint32) int {
 		if off = parseRequestTopologyDescriptionNodeFlexible(m, off, 1, base); off < 0 {
 			return m.InField("Processor", i)
 		}
-		s = (*[3]uint32)(m.Index[at:])
+		s = (*[3]uint32)(m.Index[int(at) : int(at)+3])
 		s[1] = base
 		s[2] = uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1

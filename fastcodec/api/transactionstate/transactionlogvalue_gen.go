@@ -4,6 +4,7 @@ package transactionstate
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -32,7 +33,8 @@ type TransactionLogValue struct {
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 // The body isn't a whole value: use [Record.Parse] for a record.
 func (m *TransactionLogValue) Parse(body []byte, version int16) error {
-	if version < 0 || version > 1 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 1 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("TransactionLogValue", body, version, 0, 1); err != nil {
 			return err
 		}
@@ -190,14 +192,14 @@ func (l TransactionLogValueTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l TransactionLogValueTopics) At(i int) TransactionLogValueTopic {
-	return TransactionLogValueTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return TransactionLogValueTopic{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}
 }
 
 // All iterates over the elements.
 func (l TransactionLogValueTopics) All() iter.Seq[TransactionLogValueTopic] {
 	return func(yield func(TransactionLogValueTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(TransactionLogValueTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(TransactionLogValueTopic{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}) {
 				return
 			}
 		}
@@ -211,11 +213,11 @@ func parseTransactionLogValueFlexible(m *view.Core, s *[4]uint32) int {
 		return m.FailFixed(off, "ProducerId:8 ProducerEpoch:2 TransactionTimeoutMs:4 TransactionStatus:1", -1)
 	}
 	off += 15
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
-	} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) <= view.EmptyBase {
 		off, count, base = off+1, 0, uint32(b[off])
 	} else if off, count, base = m.Array(off, 4, 3, fault.CompactCountNullable, "TransactionPartitions", -1); off < 0 {
 		return -1
@@ -231,7 +233,7 @@ func parseTransactionLogValueFlexible(m *view.Core, s *[4]uint32) int {
 		return m.FailFixed(off, "TransactionLastUpdateTimestampMs:8 TransactionStartTimestampMs:8", -1)
 	}
 	off += 16
-	if off < len(b) && b[off] == 0 {
+	if uint(off) < uint(len(b)) && b[off] == 0 {
 		off++
 		s[3] = 0
 	} else {
@@ -348,20 +350,20 @@ func parseTransactionLogValueLegacy(m *view.Core, s *[4]uint32) int {
 func parseTransactionLogValueTopicFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "Topic", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
 			s[2], off = uint32(off+1), off+1+(int(b[off])-1)*4
 			s[3] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[2:4]), off, 4, fault.CompactCount, "PartitionIds", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -374,7 +376,7 @@ func parseTransactionLogValueTopicFlexible(m *view.Core, off, n int, at uint32) 
 func parseTransactionLogValueTopicLegacy(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		if off <= len(b)-2 && uint(view.Int16(b, off)) <= uint(len(b)-2-off) {
 			s[0], off = uint32(off+2), off+2+view.Int16(b, off)
 			s[1] = uint32(off)

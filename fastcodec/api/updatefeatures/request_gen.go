@@ -9,6 +9,7 @@ package updatefeatures
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -28,7 +29,8 @@ type Request struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Request) Parse(body []byte, version int16) error {
-	if version < 0 || version > 2 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 2 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("UpdateFeaturesRequest", body, version, 0, 2); err != nil {
 			return err
 		}
@@ -143,14 +145,14 @@ func (l RequestFeatureUpdates) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestFeatureUpdates) At(i int) RequestFeatureUpdate {
-	return RequestFeatureUpdate{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
+	return RequestFeatureUpdate{view.Of(l.m), (*[2]uint32)(l.m.Entry(l.l, i, 2))}
 }
 
 // All iterates over the elements.
 func (l RequestFeatureUpdates) All() iter.Seq[RequestFeatureUpdate] {
 	return func(yield func(RequestFeatureUpdate) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestFeatureUpdate{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
+			if !yield(RequestFeatureUpdate{view.Of(l.m), (*[2]uint32)(l.m.Entry(l.l, i, 2))}) {
 				return
 			}
 		}
@@ -168,11 +170,11 @@ func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 		return m.FailFixed(off, "timeoutMs:4", -1)
 	}
 	off += 4
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*5 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*5 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 2
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 2, 5, fault.CompactCount, "FeatureUpdates", -1); off < 0 {
 		return -1
@@ -194,8 +196,8 @@ func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 func parseRequestFeatureUpdateFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[2]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[2]uint32)(m.Index[int(at) : int(at)+2])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "Feature", i); off < 0 {
@@ -205,7 +207,7 @@ func parseRequestFeatureUpdateFlexible(m *view.Core, off, n int, at uint32) int 
 			return m.FailFixed(off, "MaxVersionLevel:2 AllowDowngrade:1@0 UpgradeType:1@1+", i)
 		}
 		off += 3
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1

@@ -10,6 +10,7 @@ package updatemetadata
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -34,7 +35,8 @@ type Request struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Request) Parse(body []byte, version int16) error {
-	if version < 0 || version > 8 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 8 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("UpdateMetadataRequest", body, version, 0, 8); err != nil {
 			return err
 		}
@@ -269,14 +271,14 @@ func (l RequestPartitionStates) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestPartitionStates) At(i int) RequestPartitionState {
-	return RequestPartitionState{view.Of(l.m), (*[8]uint32)(l.m.Index[l.l.Entry(i, 8):]), l.topic}
+	return RequestPartitionState{view.Of(l.m), (*[8]uint32)(l.m.Entry(l.l, i, 8)), l.topic}
 }
 
 // All iterates over the elements.
 func (l RequestPartitionStates) All() iter.Seq[RequestPartitionState] {
 	return func(yield func(RequestPartitionState) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestPartitionState{view.Of(l.m), (*[8]uint32)(l.m.Index[l.l.Entry(i, 8):]), l.topic}) {
+			if !yield(RequestPartitionState{view.Of(l.m), (*[8]uint32)(l.m.Entry(l.l, i, 8)), l.topic}) {
 				return
 			}
 		}
@@ -341,14 +343,14 @@ func (l RequestTopicStates) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTopicStates) At(i int) RequestTopicState {
-	return RequestTopicState{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return RequestTopicState{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}
 }
 
 // All iterates over the elements.
 func (l RequestTopicStates) All() iter.Seq[RequestTopicState] {
 	return func(yield func(RequestTopicState) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTopicState{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(RequestTopicState{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}) {
 				return
 			}
 		}
@@ -420,14 +422,14 @@ func (l RequestLiveBrokers) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestLiveBrokers) At(i int) RequestLiveBroker {
-	return RequestLiveBroker{view.Of(l.m), (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):])}
+	return RequestLiveBroker{view.Of(l.m), (*[7]uint32)(l.m.Entry(l.l, i, 7))}
 }
 
 // All iterates over the elements.
 func (l RequestLiveBrokers) All() iter.Seq[RequestLiveBroker] {
 	return func(yield func(RequestLiveBroker) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestLiveBroker{view.Of(l.m), (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):])}) {
+			if !yield(RequestLiveBroker{view.Of(l.m), (*[7]uint32)(l.m.Entry(l.l, i, 7))}) {
 				return
 			}
 		}
@@ -481,14 +483,14 @@ func (l RequestEndpoints) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestEndpoints) At(i int) RequestEndpoint {
-	return RequestEndpoint{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return RequestEndpoint{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}
 }
 
 // All iterates over the elements.
 func (l RequestEndpoints) All() iter.Seq[RequestEndpoint] {
 	return func(yield func(RequestEndpoint) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestEndpoint{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(RequestEndpoint{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5))}) {
 				return
 			}
 		}
@@ -506,11 +508,11 @@ func parseRequestFlexible(m *view.Core, s *[8]uint32) int {
 		return m.FailFixed(off, "ControllerId:4 isKRaftController:1@8+ ControllerEpoch:4 BrokerEpoch:8", -1)
 	}
 	off += size1
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "TopicStates", -1); off < 0 {
 		return -1
@@ -522,11 +524,11 @@ func parseRequestFlexible(m *view.Core, s *[8]uint32) int {
 		}
 	}
 	s[2], s[3] = uint32(count), base
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*7 < len(b)-off && m.Next+(int(b[off])-1)*7 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*7 < len(b)-off && m.Next+(int(b[off])-1)*7 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 7
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 7, 7, fault.CompactCount, "LiveBrokers", -1); off < 0 {
 		return -1
@@ -538,7 +540,7 @@ func parseRequestFlexible(m *view.Core, s *[8]uint32) int {
 		}
 	}
 	s[4], s[5], s[6] = uint32(count), base, uint32(off)
-	if off < len(b) && b[off] == 0 {
+	if uint(off) < uint(len(b)) && b[off] == 0 {
 		off++
 		s[7] = 0
 	} else {
@@ -649,13 +651,13 @@ func parseRequestLegacy(m *view.Core, s *[8]uint32) int {
 func parseRequestPartitionStateFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[8]uint32)(m.Index[at:])
+		s := (*[8]uint32)(m.Index[int(at) : int(at)+8])
 		s[1] = uint32(off)
 		if off > len(b)-16 {
 			return m.FailFixed(off, "PartitionIndex:4 ControllerEpoch:4 Leader:4 LeaderEpoch:4", i)
 		}
 		off += 16
-		if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
 			s[2], off = uint32(off+1), off+1+(int(b[off])-1)*4
 			s[3] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[2:4]), off, 4, fault.CompactCount, "Isr", i); off < 0 {
@@ -665,19 +667,19 @@ func parseRequestPartitionStateFlexible(m *view.Core, off, n int, at uint32) int
 			return m.FailFixed(off, "ZkVersion:4", i)
 		}
 		off += 4
-		if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
 			s[4], off = uint32(off+1), off+1+(int(b[off])-1)*4
 			s[5] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[4:6]), off, 4, fault.CompactCount, "Replicas", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
 			s[6], off = uint32(off+1), off+1+(int(b[off])-1)*4
 			s[7] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[6:8]), off, 4, fault.CompactCount, "OfflineReplicas", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -690,7 +692,7 @@ func parseRequestPartitionStateFlexible(m *view.Core, off, n int, at uint32) int
 func parseRequestPartitionStateLegacy(m *view.Core, off, n int, at uint32) int {
 	b, v := m.Body, m.Version
 	for i := range n {
-		s := (*[8]uint32)(m.Index[at:])
+		s := (*[8]uint32)(m.Index[int(at) : int(at)+8])
 		if v <= 4 {
 			if off <= len(b)-2 && uint(view.Int16(b, off)) <= uint(len(b)-2-off) {
 				s[0], off = uint32(off+2), off+2+view.Int16(b, off)
@@ -741,8 +743,8 @@ func parseRequestTopicStateFlexible(m *view.Core, off, n int, at uint32) int {
 		size1 = 16
 	}
 	for i := range n {
-		s := (*[5]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[5]uint32)(m.Index[int(at) : int(at)+5])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "TopicName", i); off < 0 {
@@ -752,11 +754,11 @@ func parseRequestTopicStateFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "TopicId:16@7+", i)
 		}
 		off += size1
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*24 < len(b)-off && m.Next+(int(b[off])-1)*8 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*24 < len(b)-off && m.Next+(int(b[off])-1)*8 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 8
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 8, 24, fault.CompactCount, "PartitionStates", i); off < 0 {
 			return -1
@@ -766,10 +768,10 @@ func parseRequestTopicStateFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseRequestPartitionStateFlexible(m, off, count, base); off < 0 {
 				return m.In("PartitionStates", i)
 			}
-			s = (*[5]uint32)(m.Index[at:])
+			s = (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		}
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -782,7 +784,7 @@ func parseRequestTopicStateFlexible(m *view.Core, off, n int, at uint32) int {
 func parseRequestTopicStateLegacy(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[5]uint32)(m.Index[at:])
+		s := (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		if off <= len(b)-2 && uint(view.Int16(b, off)) <= uint(len(b)-2-off) {
 			s[0], off = uint32(off+2), off+2+view.Int16(b, off)
 			s[1] = uint32(off)
@@ -803,7 +805,7 @@ func parseRequestTopicStateLegacy(m *view.Core, off, n int, at uint32) int {
 			if off = parseRequestPartitionStateLegacy(m, off, count, base); off < 0 {
 				return m.In("PartitionStates", i)
 			}
-			s = (*[5]uint32)(m.Index[at:])
+			s = (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		}
 		s[2], s[3] = uint32(count), base
 		at += 5
@@ -814,17 +816,17 @@ func parseRequestTopicStateLegacy(m *view.Core, off, n int, at uint32) int {
 func parseRequestLiveBrokerFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[7]uint32)(m.Index[at:])
+		s := (*[7]uint32)(m.Index[int(at) : int(at)+7])
 		s[0] = uint32(off)
 		if off > len(b)-4 {
 			return m.FailFixed(off, "Id:4", i)
 		}
 		off += 4
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*9 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*9 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 9, fault.CompactCount, "Endpoints", i); off < 0 {
 			return -1
@@ -834,19 +836,19 @@ func parseRequestLiveBrokerFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseRequestEndpointFlexible(m, off, count, base); off < 0 {
 				return m.In("Endpoints", i)
 			}
-			s = (*[7]uint32)(m.Index[at:])
+			s = (*[7]uint32)(m.Index[int(at) : int(at)+7])
 		}
 		s[3], s[4] = uint32(count), base
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 			s[5], s[6] = 0, uint32(off)
-		} else if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[5], off = uint32(off+1), off+int(b[off])
 			s[6] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[5:7]), off, fault.CompactStringNullable, "Rack", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -863,7 +865,7 @@ func parseRequestLiveBrokerLegacy(m *view.Core, off, n int, at uint32) int {
 		size1 = 0
 	}
 	for i := range n {
-		s := (*[7]uint32)(m.Index[at:])
+		s := (*[7]uint32)(m.Index[int(at) : int(at)+7])
 		s[0] = uint32(off)
 		if off > len(b)-4 {
 			return m.FailFixed(off, "Id:4", i)
@@ -898,7 +900,7 @@ func parseRequestLiveBrokerLegacy(m *view.Core, off, n int, at uint32) int {
 				if off = parseRequestEndpointLegacy(m, off, count, base); off < 0 {
 					return m.In("Endpoints", i)
 				}
-				s = (*[7]uint32)(m.Index[at:])
+				s = (*[7]uint32)(m.Index[int(at) : int(at)+7])
 			}
 			s[3], s[4] = uint32(count), base
 		}
@@ -921,19 +923,19 @@ func parseRequestLiveBrokerLegacy(m *view.Core, off, n int, at uint32) int {
 func parseRequestEndpointFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[5]uint32)(m.Index[at:])
+		s := (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		s[0] = uint32(off)
 		if off > len(b)-4 {
 			return m.FailFixed(off, "Port:4", i)
 		}
 		off += 4
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[1], off = uint32(off+1), off+int(b[off])
 			s[2] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[1:3]), off, fault.CompactString, "Host", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[3], off = uint32(off+1), off+int(b[off])
 			s[4] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[3:5]), off, fault.CompactString, "Listener", i); off < 0 {
@@ -943,7 +945,7 @@ func parseRequestEndpointFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "SecurityProtocol:2", i)
 		}
 		off += 2
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -956,7 +958,7 @@ func parseRequestEndpointFlexible(m *view.Core, off, n int, at uint32) int {
 func parseRequestEndpointLegacy(m *view.Core, off, n int, at uint32) int {
 	b, v := m.Body, m.Version
 	for i := range n {
-		s := (*[5]uint32)(m.Index[at:])
+		s := (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		s[0] = uint32(off)
 		if off > len(b)-4 {
 			return m.FailFixed(off, "Port:4", i)

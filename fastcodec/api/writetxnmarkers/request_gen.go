@@ -9,6 +9,7 @@ package writetxnmarkers
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -27,7 +28,8 @@ type Request struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Request) Parse(body []byte, version int16) error {
-	if version < 0 || version > 2 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 2 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("WriteTxnMarkersRequest", body, version, 0, 2); err != nil {
 			return err
 		}
@@ -143,14 +145,14 @@ func (l RequestMarkers) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestMarkers) At(i int) RequestMarker {
-	return RequestMarker{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return RequestMarker{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}
 }
 
 // All iterates over the elements.
 func (l RequestMarkers) All() iter.Seq[RequestMarker] {
 	return func(yield func(RequestMarker) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestMarker{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(RequestMarker{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}) {
 				return
 			}
 		}
@@ -191,14 +193,14 @@ func (l RequestTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTopics) At(i int) RequestTopic {
-	return RequestTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return RequestTopic{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}
 }
 
 // All iterates over the elements.
 func (l RequestTopics) All() iter.Seq[RequestTopic] {
 	return func(yield func(RequestTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(RequestTopic{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}) {
 				return
 			}
 		}
@@ -208,11 +210,11 @@ func (l RequestTopics) All() iter.Seq[RequestTopic] {
 func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	off := 0
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*17 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*17 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 17, fault.CompactCount, "Markers", -1); off < 0 {
 		return -1
@@ -256,17 +258,17 @@ func parseRequestMarkerFlexible(m *view.Core, off, n int, at uint32) int {
 		size1 = 5
 	}
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		s[0] = uint32(off)
 		if off > len(b)-11 {
 			return m.FailFixed(off, "ProducerId:8 ProducerEpoch:2 TransactionResult:1", i)
 		}
 		off += 11
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "Topics", i); off < 0 {
 			return -1
@@ -276,14 +278,14 @@ func parseRequestMarkerFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
 				return m.In("Topics", i)
 			}
-			s = (*[4]uint32)(m.Index[at:])
+			s = (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		}
 		s[1], s[2], s[3] = uint32(count), base, uint32(off)
 		if off > len(b)-size1 {
 			return m.FailFixed(off, "CoordinatorEpoch:4 TransactionVersion:1@2+", i)
 		}
 		off += size1
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -296,7 +298,7 @@ func parseRequestMarkerFlexible(m *view.Core, off, n int, at uint32) int {
 func parseRequestMarkerLegacy(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		s[0] = uint32(off)
 		if off > len(b)-11 {
 			return m.FailFixed(off, "ProducerId:8 ProducerEpoch:2 TransactionResult:1", i)
@@ -316,7 +318,7 @@ func parseRequestMarkerLegacy(m *view.Core, off, n int, at uint32) int {
 			if off = parseRequestTopicLegacy(m, off, count, base); off < 0 {
 				return m.In("Topics", i)
 			}
-			s = (*[4]uint32)(m.Index[at:])
+			s = (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		}
 		s[1], s[2], s[3] = uint32(count), base, uint32(off)
 		if off > len(b)-4 {
@@ -331,14 +333,14 @@ func parseRequestMarkerLegacy(m *view.Core, off, n int, at uint32) int {
 func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "Name", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
 			s[2], off = uint32(off+1), off+1+(int(b[off])-1)*4
 			s[3] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[2:4]), off, 4, fault.CompactCount, "PartitionIndexes", i); off < 0 {
@@ -347,7 +349,7 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 		if s[2] != view.NullBase {
 			m.Cost += int64(s[3]-s[2]) * (view.LeastCost / 4)
 		}
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -360,7 +362,7 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 func parseRequestTopicLegacy(m *view.Core, off, n int, at uint32) int {
 	b := m.Body
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		if off <= len(b)-2 && uint(view.Int16(b, off)) <= uint(len(b)-2-off) {
 			s[0], off = uint32(off+2), off+2+view.Int16(b, off)
 			s[1] = uint32(off)

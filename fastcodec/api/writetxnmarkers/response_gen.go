@@ -4,6 +4,7 @@ package writetxnmarkers
 
 import (
 	"iter"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -21,7 +22,8 @@ type Response struct {
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
 func (m *Response) Parse(body []byte, version int16) error {
-	if version < 0 || version > 2 || !m.c.Start(body, version) {
+	m.c.Start(body, version)
+	if version < 0 || version > 2 || len(body) > math.MaxInt32 || len(m.c.Index) > view.KeepWords {
 		if err := m.c.Restart("WriteTxnMarkersResponse", body, version, 0, 2); err != nil {
 			return err
 		}
@@ -140,14 +142,14 @@ func (l ResponseMarkers) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseMarkers) At(i int) ResponseMarker {
-	return ResponseMarker{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return ResponseMarker{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}
 }
 
 // All iterates over the elements.
 func (l ResponseMarkers) All() iter.Seq[ResponseMarker] {
 	return func(yield func(ResponseMarker) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseMarker{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(ResponseMarker{view.Of(l.m), (*[4]uint32)(l.m.Entry(l.l, i, 4))}) {
 				return
 			}
 		}
@@ -194,14 +196,14 @@ func (l ResponseTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopics) At(i int) ResponseTopic {
-	return ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):]), l.group}
+	return ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5)), l.group}
 }
 
 // All iterates over the elements.
 func (l ResponseTopics) All() iter.Seq[ResponseTopic] {
 	return func(yield func(ResponseTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):]), l.group}) {
+			if !yield(ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Entry(l.l, i, 5)), l.group}) {
 				return
 			}
 		}
@@ -278,11 +280,11 @@ func (l ResponsePartitions) All() iter.Seq[ResponsePartition] {
 func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	off := 0
-	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*10 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+	if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*10 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
-	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+	} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 10, fault.CompactCount, "Markers", -1); off < 0 {
 		return -1
@@ -322,17 +324,17 @@ func parseResponseLegacy(m *view.Core, s *[3]uint32) int {
 func parseResponseMarkerFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		s[0] = uint32(off)
 		if off > len(b)-8 {
 			return m.FailFixed(off, "ProducerId:8", i)
 		}
 		off += 8
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "Topics", i); off < 0 {
 			return -1
@@ -342,10 +344,10 @@ func parseResponseMarkerFlexible(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
 				return m.In("Topics", i)
 			}
-			s = (*[4]uint32)(m.Index[at:])
+			s = (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		}
 		s[1], s[2], s[3] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -358,7 +360,7 @@ func parseResponseMarkerFlexible(m *view.Core, off, n int, at uint32) int {
 func parseResponseMarkerLegacy(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[4]uint32)(m.Index[at:])
+		s := (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		s[0] = uint32(off)
 		if off > len(b)-8 {
 			return m.FailFixed(off, "ProducerId:8", i)
@@ -378,7 +380,7 @@ func parseResponseMarkerLegacy(m *view.Core, off, n int, at uint32) int {
 			if off = parseResponseTopicLegacy(m, off, count, base); off < 0 {
 				return m.In("Topics", i)
 			}
-			s = (*[4]uint32)(m.Index[at:])
+			s = (*[4]uint32)(m.Index[int(at) : int(at)+4])
 		}
 		s[1], s[2] = uint32(count), base
 		at += 4
@@ -389,14 +391,14 @@ func parseResponseMarkerLegacy(m *view.Core, off, n int, at uint32) int {
 func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[5]uint32)(m.Index[at:])
-		if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+		s := (*[5]uint32)(m.Index[int(at) : int(at)+5])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[0], off = uint32(off+1), off+int(b[off])
 			s[1] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "Name", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*(6+1) < len(b)-off {
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*(6+1) < len(b)-off {
 			count, base = int(b[off])-1, uint32(off+1)
 			tags, last := byte(0), b[:off+1+count*(6+1)]
 			for off += 1 + 6; off < len(last); off += 6 + 1 {
@@ -407,15 +409,15 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 					return -1
 				}
 			}
-		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Strided(off, 6, fault.CompactCount, "PartitionIndex:4 ErrorCode:2", "Partitions", i); off < 0 {
 			return -1
 		}
 		m.Cost += int64(count) * max(30, view.LeastCost)
-		s = (*[5]uint32)(m.Index[at:])
+		s = (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
-		if off < len(b) && b[off] == 0 {
+		if uint(off) < uint(len(b)) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
@@ -428,7 +430,7 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 func parseResponseTopicLegacy(m *view.Core, off, n int, at uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	for i := range n {
-		s := (*[5]uint32)(m.Index[at:])
+		s := (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		if off <= len(b)-2 && uint(view.Int16(b, off)) <= uint(len(b)-2-off) {
 			s[0], off = uint32(off+2), off+2+view.Int16(b, off)
 			s[1] = uint32(off)
@@ -441,7 +443,7 @@ func parseResponseTopicLegacy(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		m.Cost += int64(count) * max(30, view.LeastCost)
-		s = (*[5]uint32)(m.Index[at:])
+		s = (*[5]uint32)(m.Index[int(at) : int(at)+5])
 		s[2], s[3] = uint32(count), base
 		at += 5
 	}

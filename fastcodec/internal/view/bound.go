@@ -44,7 +44,7 @@ func (m *Core) SetLimit(n int) {
 		return
 	}
 	m.startCost = FreeCost - m.allowedCost()
-	if len(m.Index) > max(n, keepWords) {
+	if len(m.Index) > max(n, KeepWords) {
 		m.Index = nil
 	}
 	// A parse looks at the limit only when the index is full. The capacity stays for a later limit.

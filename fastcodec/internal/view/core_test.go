@@ -10,11 +10,9 @@ import (
 	"github.com/kafkawire/kafkawire/internal/unsafeio/pages"
 )
 
-// begin does what Parse does first, for a message with versions 1 and 2.
+// begin does what Parse does first in its rare cases, for a message with versions 1 and 2.
 func begin(m *Core, body []byte, version int16) error {
-	if m.Start(body, version) {
-		return nil
-	}
+	m.Start(body, version)
 	return m.Restart("Message", body, version, 1, 2)
 }
 
@@ -52,7 +50,7 @@ func TestBodyHasLessThan2GiB(t *testing.T) {
 	most := math.MaxInt32
 	body, free := pages.Reserved(most + 1)
 	defer free()
-	m := Core{Index: make([]uint32, keepWords+1)}
+	m := Core{Index: make([]uint32, KeepWords+1)}
 	if err := begin(&m, body[:most], 1); err != nil {
 		t.Error(err)
 	}
