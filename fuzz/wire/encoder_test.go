@@ -111,6 +111,10 @@ func (s *senders) write(e *sender) {
 	} else {
 		f = randomFrame(s.t, s.r, content)
 	}
+	if s.r.IntN(4) == 0 {
+		f.name += " by Append"
+		f.encode = func(e *fastcodec.Encoder) error { return e.Append(f.appendTo) }
+	}
 	s.log = append(s.log, fmt.Sprint(f.name, " of ", len(f.want)))
 	start := len(e.want)
 	if len(f.faults) == 0 {
