@@ -340,7 +340,7 @@ func (p *permit) checkTopology(r *Request) {
 		return
 	}
 	t := s.topology
-	if t == nil || t.link != r.link || t.principal != s.Principal() || t.epoch != beat.MemberEpoch() ||
+	if t == nil || t.link != r.link || t.principal != s.RawPrincipal() || t.epoch != beat.MemberEpoch() ||
 		!bytes.Equal(t.group, beat.GroupID()) || !bytes.Equal(t.member, beat.MemberID()) {
 		body := r.ask(kept[question](r), &streamsgroupdescribe.RequestData{GroupIDs: [][]byte{beat.GroupID()}}, 0)
 		if body == nil {
@@ -355,7 +355,7 @@ func (p *permit) checkTopology(r *Request) {
 			r.Refuse(code, "the proxy couldn't describe the group")
 			return
 		}
-		t = &topology{r.link, s.Principal(), bytes.Clone(beat.GroupID()), bytes.Clone(beat.MemberID()), beat.MemberEpoch(), topics}
+		t = &topology{r.link, s.RawPrincipal(), bytes.Clone(beat.GroupID()), bytes.Clone(beat.MemberID()), beat.MemberEpoch(), topics}
 		if topics != nil && t.epoch > 0 {
 			s.topology = t
 		}

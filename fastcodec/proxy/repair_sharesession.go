@@ -350,7 +350,7 @@ func readShareHead(body []byte) (shareHead, error) {
 // It can't depend on the connection or the process: franz-go 1.21 acknowledges on a second connection.
 func (r *Request) bindShareMember() {
 	const idSize, textSize = 16, 22 // of a UUID; brokers parse the member id as one
-	frame, user := r.latest, r.session.Principal().Name
+	frame, user := r.latest, r.session.RawPrincipal().Name
 	head, err := readShareHead(r.body())
 	if err != nil {
 		r.Close(err)
