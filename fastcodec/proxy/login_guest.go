@@ -1,0 +1,58 @@
+// The login of a guest: a client that means another broker than the one that it has reached.
+//
+// A producer with acks 0 sends its records as soon as it has logged in, and never again. So the session withholds
+// the login's last response, and asks for the brokers. The client gets that response only if its broker has no address.
+
+package proxy
+
+import (
+	"bytes"
+
+	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/cluster"
+)
+
+// A guest is the state of such a client.
+type guest struct {
+	standIn  bool        // the broker that it means is known, and down
+	known    func() bool // reports whether that broker has an address by now
+	asked    bool        // the session has asked for the brokers
+	withheld []byte      // the response that completes its login
+}
+
+// withholds keeps the frame that answers a step if it would complete a guest's first login. g may be nil.
+func (g *guest) withholds(l *login, frame []byte) bool {
+	if g == nil || g.asked || !l.Accepted() {
+		return false
+	}
+	g.withheld = bytes.Clone(frame)
+	return true
+}
+
+// logsIn reports whether a guest has yet to learn that it has logged in. g may be nil.
+func (g *guest) logsIn(l *login) bool { return g != nil && (l.Limited() || g.withheld != nil) }
+
+// settleGuest decides on a withheld response. It doesn't read the client while a step is
+// unanswered, since it may have to write to the broker then.
+func (q *clientFrame) settleGuest(b *batch) bool {
+	s, g := q.session, q.session.upstream.guest
+	switch {
+	case g == nil, g.withheld == nil && !s.auth.Pending:
+		return true
+	case g.withheld == nil, s.requests.pause.cause() != running:
+		return q.stop(wait)
+	case !g.asked:
+		g.ask(s, b)
+		return q.stop(wait)
+	case g.known():
+		return q.fails(errTurnedAway)
+	}
+	s.answerStep(g.withheld)
+	g.withheld = nil
+	return q.stop(done)
+}
+
+// ask asks for the brokers with the guest's login. The answer dismisses the guests of those that it names.
+func (g *guest) ask(s *Session, b *batch) {
+	g.asked = true
+	s.lookUp(b, cluster.Question)
+}
