@@ -8,6 +8,7 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
@@ -115,7 +116,8 @@ func TestAccountAfterAFunctionThatOutlastsTheSession(t *testing.T) {
 	} {
 		runAs(t, name, func(r *rig) {
 			w := r.startWithAccount(proxy.Options{Handler: onRequest(fastcodec.Produce, f)})
-			r.must(w.produce())
+			w.call(12, fetchFor(0))
+			synctest.Wait() // the fake clock stands still while a goroutine waits for the session's lock
 			r.must(w.produce())
 		})
 	}
