@@ -130,13 +130,28 @@ func loginBody(key fastcodec.APIKey) []byte {
 func loggedInAt(t *testing.T, at net.Addr) net.Conn { return withLogin(t, connect(t, at)) }
 
 func withLogin(t *testing.T, c net.Conn) net.Conn {
-	ask(t, c, request(fastcodec.SaslHandshake, 1, 1, "me", []byte("\x00\x05PLAIN")...))
-	ask(t, c, request(fastcodec.SaslAuthenticate, 0, 1, "me", []byte("\x00\x00\x00\x04\x00a\x00b")...))
+	ask(t, c, handshake(1, 1, "PLAIN"))
+	ask(t, c, plainToken)
+	return c
+}
+
+// wantLoginReset wants the last step of a login to get a reset in place of its response.
+func wantLoginReset(t *testing.T, c net.Conn) {
+	t.Helper()
+	ask(t, c, handshake(1, 1, "PLAIN"))
+	wantResetAt(t, c, plainToken)
+}
+
+// withUnknownLogin logs in with a mechanism whose last step the proxy can't recognize.
+func withUnknownLogin(t *testing.T, c net.Conn) net.Conn {
+	ask(t, c, handshake(1, 1, "AWS_MSK_IAM"))
+	ask(t, c, plainToken)
 	return c
 }
 
 var (
 	askVersionsV0 = request(fastcodec.APIVersions, 0, 1, "me")
+	plainToken    = request(fastcodec.SaslAuthenticate, 0, 1, "me", []byte("\x00\x00\x00\x04\x00a\x00b")...)
 	listGroupsV0  = request(fastcodec.ListGroups, 0, 1, "me")
 )
 
@@ -243,14 +258,13 @@ func TestMovedBrokerWithSASLIsFoundThroughAStandIn(t *testing.T) {
 	o := b.options()
 	o.SASL, o.Brokers = true, map[int32]string{1: "old.test:1"}
 	_, log := startServer(t, o)
-	login := func() net.Conn { return loggedInAt(t, portOf(t, log, "")) }
-	c := login()
-	ask(t, c, request(fastcodec.Metadata, 1, 1, "me", askAll...))
-	wantHangUp(t, c, nil)
+	port := portOf(t, log, "")
+	wantLoginReset(t, connect(t, port))
+	ask(t, loggedInAt(t, port), request(fastcodec.Metadata, 1, 1, "me", askAll...))
 	b.hosts.Delete("new.test:1")
 	b.moveTo("newer.test")
-	wantHangUp(t, login(), listGroupsV0) // now the proxy asks
-	if ask(t, login(), listGroupsV0); b.listed.Load() != 1 {
+	wantHangUp(t, withUnknownLogin(t, connect(t, port)), listGroupsV0) // only now the proxy asks
+	if ask(t, loggedInAt(t, port), listGroupsV0); b.listed.Load() != 1 {
 		t.Errorf("%d ListGroups requests arrived, want only the last", b.listed.Load())
 	}
 }

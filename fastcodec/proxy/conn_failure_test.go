@@ -40,9 +40,10 @@ func TestOutageResetsTheClient(t *testing.T) {
 					c = tls.Client(c, &tls.Config{RootCAs: roots, ServerName: "proxy.test"})
 				}
 				if o.SASL {
-					withLogin(t, c)
+					wantLoginReset(t, c)
+				} else {
+					wantReset(t, c)
 				}
-				wantReset(t, c)
 			})
 		}
 	}
@@ -141,28 +142,45 @@ func restartedWithSASL(t *testing.T) (b, other *movableBroker, port net.Addr) {
 }
 
 func TestBootstrapBrokerListsNoGroupsForAnUnknownOne(t *testing.T) {
-	b, other, port := restartedWithSASL(t)
-	wantReset(t, loggedInAt(t, port))
-	if ask(t, loggedInAt(t, port), listGroupsV0); b.listed.Load() != 1 || other.listed.Load() != 0 {
-		t.Errorf("the broker got %d requests, the other %d", b.listed.Load(), other.listed.Load())
+	for _, firstTry := range []func(*testing.T, net.Conn){
+		wantLoginReset,
+		func(t *testing.T, c net.Conn) { wantReset(t, withUnknownLogin(t, c)) },
+	} {
+		b, other, port := restartedWithSASL(t)
+		firstTry(t, connect(t, port))
+		if ask(t, loggedInAt(t, port), listGroupsV0); b.listed.Load() != 1 || other.listed.Load() != 0 {
+			t.Errorf("the broker got %d requests, the other %d", b.listed.Load(), other.listed.Load())
+		}
 	}
 }
 
 func TestGuestThatAsksForNoMetadataFindsItsBroker(t *testing.T) {
-	b, _, port := restartedWithSASL(t)
 	beat := request(fastcodec.Heartbeat, 0, 1, "me")
-	c := loggedInAt(t, port)
-	ask(t, c, beat) // a wrong broker says NOT_COORDINATOR
-	wantHangUp(t, c, nil)
-	before := b.accepted.Load()
-	if ask(t, loggedInAt(t, port), beat); b.accepted.Load() == before {
-		t.Error("the second connection doesn't reach the broker either")
+	for _, firstTry := range []func(*testing.T, net.Conn){
+		wantLoginReset,
+		func(t *testing.T, c net.Conn) {
+			ask(t, withUnknownLogin(t, c), beat) // a wrong broker says NOT_COORDINATOR
+			wantHangUp(t, c, nil)
+		},
+	} {
+		b, _, port := restartedWithSASL(t)
+		firstTry(t, connect(t, port))
+		before := b.accepted.Load()
+		if ask(t, loggedInAt(t, port), beat); b.accepted.Load() == before {
+			t.Error("the second connection doesn't reach the broker either")
+		}
 	}
 }
 
 func wantReset(t *testing.T, c net.Conn) {
 	t.Helper()
-	_, err := c.Write(listGroupsV0) // only the first call after a reset reports it
+	wantResetAt(t, c, listGroupsV0)
+}
+
+// wantResetAt sends a request, and wants a reset in place of its response.
+func wantResetAt(t *testing.T, c net.Conn, request []byte) {
+	t.Helper()
+	_, err := c.Write(request) // only the first call after a reset reports it
 	if err == nil {
 		_, err = c.Read(make([]byte, 1))
 	}

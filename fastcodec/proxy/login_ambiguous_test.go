@@ -77,8 +77,8 @@ func eachLogin(t *testing.T, g *loginRig, name, user string, try func(*testing.T
 
 func wantLogin(t *testing.T, w *wire, name string) {
 	t.Helper()
-	if !isServed(w) || w.s.Principal().Name != name {
-		t.Errorf("principal %q, %v; want to be served as %q", w.s.Principal().Name, w.err, name)
+	if !isServed(w) || w.s.RawPrincipal().Name != name {
+		t.Errorf("principal %q, %v; want to be served as %q", w.s.RawPrincipal().Name, w.err, name)
 	}
 }
 
@@ -91,8 +91,8 @@ func wantCause(t *testing.T, err error, cause string) {
 
 func wantFailedLogin(t *testing.T, w *wire, cause string) {
 	t.Helper()
-	if w.s.Principal() != (Principal{}) || len(w.toClient) > 0 {
-		t.Errorf("principal %+v, and the client got %x; want neither", w.s.Principal(), w.toClient)
+	if w.s.RawPrincipal() != (Principal{}) || len(w.toClient) > 0 {
+		t.Errorf("principal %+v, and the client got %x; want neither", w.s.RawPrincipal(), w.toClient)
 	}
 	wantCause(t, w.err, cause)
 	w.err = nil // the other direction may not have ended yet

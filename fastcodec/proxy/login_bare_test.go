@@ -11,6 +11,9 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 )
 
+// wrappedAccepted accepts a token that the proxy has made a request of.
+var wrappedAccepted = response(0, 0, 0, 0xff, 0xff, 0, 0, 0, 0)
+
 func TestBareTokenSkipsNoFunctionForSaslAuthenticate(t *testing.T) {
 	onRequest := handle(fastcodec.SaslAuthenticate, func(*Request) {})
 	var onResponse, closesResponse Handler
@@ -25,6 +28,15 @@ func TestBareTokenSkipsNoFunctionForSaslAuthenticate(t *testing.T) {
 		w.fromBroker(accepted(1))
 		w.fromClient(bare("\x00pat\x00secret"))
 		w.fromBroker(bare(""))
+	}
+	wrapped := func(w *wire) {
+		w.fromClient(handshake(0, 1, "PLAIN"))
+		w.fromBroker(accepted(1))
+		w.fromClient(bare("\x00pat\x00secret"))
+		w.fromBroker(wrappedAccepted)
+		if !bytes.HasPrefix(w.toBroker, handshake(1, 1, "PLAIN")) || !bytes.Equal(w.toClient, join(accepted(1), bare(""))) {
+			t.Errorf("the broker got %x, and the client %x", w.toBroker, w.toClient)
+		}
 	}
 	kerberos := func(w *wire) {
 		w.fromClient(handshake(0, 1, "GSSAPI"))
@@ -44,14 +56,14 @@ func TestBareTokenSkipsNoFunctionForSaslAuthenticate(t *testing.T) {
 		user    string
 		err     error
 	}{
-		"request function":   {onRequest, v0, "", errTokens},
-		"response function":  {&onResponse, v0, "", errTokens},
-		"chain":              {Chain(permit, onRequest, &onResponse), v0, "", errTokens},
+		"request function":   {onRequest, wrapped, "pat", nil},
+		"response function":  {&onResponse, wrapped, "pat", nil},
+		"chain":              {Chain(permit, onRequest, &onResponse), wrapped, "pat", nil},
 		"Kerberos":           {onRequest, kerberos, "", errTokens},
 		"no handshake":       {onRequest, noHandshake, "", errTokens},
 		"SaslHandshake v1":   {onRequest, v1, "pat", nil},
-		"AnyAPI":             {handle(AnyAPI, func(*Request) {}), v0, "", errTokens},
-		"AnyAPI's responses": {onResponses(func(*Response) {}, AnyAPI), v0, "", errTokens},
+		"AnyAPI":             {handle(AnyAPI, func(*Request) {}), wrapped, "pat", nil},
+		"AnyAPI's responses": {onResponses(func(*Response) {}, AnyAPI), wrapped, "pat", nil},
 		"AnyAPI, v1":         {handle(AnyAPI, func(*Request) {}), v1, "pat", nil},
 		"another API":        {handle(fastcodec.Produce, func(*Request) {}), v0, "pat", nil},
 		"DenyTopics":         {DenyTopics("ledger"), v0, "pat", nil},

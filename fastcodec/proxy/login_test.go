@@ -254,10 +254,28 @@ func TestHandlerAndBrokerShareNoExchange(t *testing.T) {
 	}
 }
 
-func TestHandlerCannotAcceptAHandshakeThatBareTokensFollow(t *testing.T) {
-	w := newWire(newProxy(t, Options{SASL: true, Handler: acceptsAll()}), nil)
-	if w.fromClient(handshake(0, 1, "PLAIN")); !errors.Is(w.err, errTokens) {
-		t.Errorf("got %v, want %v", w.err, errTokens)
+func TestHandlerAcceptsOnlyBareTokensWhoseEndIsKnown(t *testing.T) {
+	p := newProxy(t, Options{SASL: true, Handler: acceptsAll()})
+	w := newWire(p, bytewise)
+	w.fromClient(join(handshake(0, 1, "PLAIN"), bare("\x00a\x00b")))
+	if user := w.s.Principal().Name; user != "a" || w.err != nil || !bytes.HasSuffix(w.toClient, bare("")) || len(w.toBroker) > 0 {
+		t.Errorf("user %q, %v; the client got %x, and the broker %x", user, w.err, w.toClient, w.toBroker)
+	}
+	for _, mechanism := range []string{"GSSAPI", "AWS_MSK_IAM"} {
+		w := newWire(p, nil)
+		if w.fromClient(handshake(0, 1, mechanism)); !errors.Is(w.err, errTokens) {
+			t.Errorf("%s: got %v, want %v", mechanism, w.err, errTokens)
+		}
+	}
+}
+
+// A broker without SASL would carry out a bare token that is a request, and its response would pass for an acceptance.
+func TestBrokerGetsNoBareTokenAfterAHandlersHandshake(t *testing.T) {
+	h := handle(fastcodec.SaslHandshake, func(r *Request) { r.Answer(&saslhandshake.ResponseData{}) })
+	w := newWire(newProxy(t, Options{SASL: true, Handler: h}), nil)
+	w.fromClient(join(handshake(0, 1, "PLAIN"), listGroupsV0))
+	if len(w.toBroker) < frameFixed || (&entry{head: headOf(w.toBroker)}).key() != fastcodec.SaslAuthenticate {
+		t.Errorf("the broker got %x", w.toBroker)
 	}
 }
 
@@ -473,8 +491,10 @@ func TestBareTokensCannotChangeAHandlersUser(t *testing.T) {
 	w.fromClient(join(loginOf("a"), handshake(0, 4, "PLAIN")))
 	w.fromBroker(accepted(4))
 	w.fromClient(bare("\x00b\x00password"))
-	if user := w.s.Principal().Name; user != "a" || !errors.Is(w.err, errTokens) {
-		t.Errorf("user %q, %v; want a, %v", user, w.err, errTokens)
+	sent := len(w.toClient)
+	w.fromBroker(wrappedAccepted)
+	if user := w.s.Principal().Name; user != "" || !errors.Is(w.err, errOtherUser) || len(w.toClient) > sent {
+		t.Errorf("user %q, %v; want none, %v, and no answer to the token", user, w.err, errOtherUser)
 	}
 }
 

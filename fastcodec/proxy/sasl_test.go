@@ -49,8 +49,8 @@ func isPrincipal(want Principal) func(*testing.T, *Session) {
 		if want.Name == "" {
 			want = Principal{}
 		}
-		if s.Principal() != want || !s.auth.Succeeded || !s.auth.Idle() {
-			t.Errorf("principal %+v, want %+v; succeeded: %v, phase %v", s.Principal(), want, s.auth.Succeeded, s.auth.Phase)
+		if s.RawPrincipal() != want || !s.auth.Succeeded || !s.auth.Idle() {
+			t.Errorf("principal %+v, want %+v; succeeded: %v, phase %v", s.RawPrincipal(), want, s.auth.Succeeded, s.auth.Phase)
 		}
 	}
 }

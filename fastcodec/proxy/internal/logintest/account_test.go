@@ -175,7 +175,7 @@ func TestFailedRenewalIsLogged(t *testing.T) {
 				case cause == "no token today":
 					return "", errors.New(cause)
 				}
-				return "wrong", nil
+				return "wrong-s3cret", nil
 			}, nil)
 			r.expire()
 			r.broker.Mechanism = "OAUTHBEARER"
@@ -193,7 +193,7 @@ func TestFailedRenewalIsLogged(t *testing.T) {
 			w.Close()
 			failures := list{lines: r.log.with("connection failed")}
 			r.want(&failures, 1, cause)
-			r.want(&r.log, 0, "wrong")
+			r.want(&r.log, 0, "s3cret")
 			r.want(&observed, 1, "Produce <nil>")
 			r.want(&observed, 1, "Produce the proxy's own account")
 		})
