@@ -51,5 +51,6 @@ func (c *conn) sweep() {
 		e := old.pop()
 		*queue.push(e.head, e.rule) = *e
 	}
+	queue.unsent = old.unsent
 	c.session.countKept()
 }
