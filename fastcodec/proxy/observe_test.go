@@ -58,10 +58,10 @@ func TestObserve(t *testing.T) {
 	}
 	for i, want := range []Exchange{
 		{Key: fastcodec.Heartbeat, Broker: -1, Request: len(beat), Response: 8 + len(beaten)},
-		{Key: fastcodec.LeaveGroup, Broker: -1, Request: len(leave), Response: 8, Answered: true},
-		{Key: fastcodec.Produce, Version: 3, Broker: -1, Request: len(silent)},
+		{Key: fastcodec.LeaveGroup, Broker: -1, Request: len(leave), Response: 8, Answered: true, CodeUnknown: true}, // the answer is malformed
+		{Key: fastcodec.Produce, Version: 3, Broker: -1, Request: len(silent), CodeUnknown: true},
 		{Key: fastcodec.Metadata, Version: 1, Broker: -1, Edited: true},
-		{Key: 9999, Broker: -1},
+		{Key: 9999, Broker: -1, CodeUnknown: true},
 	} {
 		x := all[i]
 		if x.Latency, x.Err = 0, nil; want.Edited {
@@ -87,7 +87,7 @@ func TestExchangeHasThePrincipalAndTheCodeThatTheClientGets(t *testing.T) {
 		30: {request(fastcodec.LeaveGroup, 0, 1, "me"), nil},
 		27: {beatWith(""), response(1, 0, 1)},
 		6:  {produceOf(t, 12, ownID, "value"), response(5, body...)},
-		0:  {request(fastcodec.ListGroups, 0, 1, "me"), response(1, 0, 31, 0, 0, 0, 0)}, // unread
+		31: {request(fastcodec.ListGroups, 0, 1, "me"), response(1, 0, 31, 0, 0, 0, 0)}, // not edited
 	} {
 		w.fromClient(x.request)
 		if w.fromBroker(x.response); last.ErrorCode != want || last.Principal.Name != "alice" || w.err != nil {

@@ -28,6 +28,7 @@ func TestRequestsWithAcks0HaveNoLatency(t *testing.T) {
 	_, text := get(m, "/metrics")
 	for _, want := range []string{
 		`kafkawire_requests_total{api="Produce"} 4`,
+		`kafkawire_code_unknown_total{api="Produce"} 3`,
 		`kafkawire_latency_seconds_count{api="Produce"} 1`,
 		`kafkawire_broker_latency_seconds_count{broker="bootstrap"} 1`,
 	} {
