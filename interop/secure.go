@@ -208,9 +208,8 @@ func (x *interop) policy() error {
 			return
 		}
 		for p := range m.Partitions() {
-			name := r.TopicName(p.Topic(), p.TopicID())
-			if name == topic && p.Partition() == refused {
-				r.RefusePartition(name, refused, fastcodec.CodeTopicAuthorizationFailed)
+			if string(p.Topic()) == topic && p.Partition() == refused {
+				r.RefusePartition(topic, refused, fastcodec.CodeTopicAuthorizationFailed)
 			}
 		}
 	})

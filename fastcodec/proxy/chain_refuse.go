@@ -125,7 +125,7 @@ func onlyID(n layout.Name) bool { return n.Text == nil && !n.ID.IsZero() }
 // The others are forwarded, and the client gets one response for all of them. If a
 // Produce request has acks 0, which has no response, the connection ends after the others
 // were forwarded, as with Kafka. A single bad record refuses all of its partition. topic is the
-// name that the client knows, as TopicName returns it; any other empty name for a topic id ends the connection.
+// name that the client knows, as Parse or TopicName gives it; any other empty name for a topic id ends the connection.
 // Code 0 is treated as by Refuse.
 //
 // To make a producer wait, use Hold, since retries can reorder its batches.
@@ -134,8 +134,11 @@ func (r *Request) RefusePartition(topic string, partition int32, code fastcodec.
 	if r.Key() != fastcodec.Produce && r.Key() != fastcodec.Fetch {
 		panic(fmt.Sprintf("proxy: RefusePartition of a %v request", r.Key()))
 	}
+	if topic == "" && !r.unnamed {
+		r.missedNames(r.noteUnnamed)
+	}
 	if topic == "" && !r.unnamed && has(r.Key(), false, r.Version(), layout.EntityTopicID) {
-		r.Close(errNoTopic) // the function has read the name from the message, and would refuse nothing
+		r.Close(errNoTopic) // the function has parsed the message by itself, and would refuse nothing
 		return
 	}
 	r.acted = true

@@ -46,6 +46,7 @@ var denialPolicies = map[string]policy{
 	"Refuse":                   {options: refuse, cluster: true},
 	"RefusePartition":          {options: refusePartition(fastcodec.Fetch, fastcodec.ShareFetch), onlyReads: true, cluster: true},
 	"RefusePartition in Fetch": {options: refusePartition(fastcodec.Fetch), onlyReads: true, cluster: true, noShares: true},
+	"a rule on Topic":          {options: ruleOnTopic, onlyReads: true, cluster: true, noShares: true},
 	"Hide":                     {options: editNames(rewrite.Hide, rewrite.Hide), forAll: true},
 	"Hide in requests":         {options: editNames(rewrite.Hide, rewrite.Keep), forAll: true},
 	"Hide in responses":        {options: editNames(rewrite.Keep, rewrite.Hide), forAll: true},
@@ -56,6 +57,7 @@ var denialPolicies = map[string]policy{
 	"a login that expires":     {options: noPolicy, denies: func(_, _ string) bool { return false }, lifetime: 4250 * time.Millisecond, cluster: true, deadLetters: true},
 	"a mask":                   masking(maskInEdits),
 	"a mask by TopicName":      masking(maskByTopicName(fastcodec.Fetch, fastcodec.ShareFetch)),
+	"a mask by Topic":          masking(maskByTopic).withoutShares(),
 	"a mask for Fetch":         masking(maskByTopicName(fastcodec.Fetch)).withoutShares(),
 	"a mask and a client's edit of produced records": masking(maskAndEditsFor(rewrite.Records{Request: noEdit})),
 	"a mask and a client's edit of fetched records":  masking(maskAndEditsFor(rewrite.Records{Response: noEdit})).clashing(),
@@ -156,6 +158,24 @@ func refusePartition(keys ...fastcodec.APIKey) func(*cluster) proxy.Options {
 	}
 }
 
+// ruleOnTopic refuses by the names in a view, and writes the request again from its struct.
+func ruleOnTopic(c *cluster) proxy.Options {
+	return onRequests(func(r *proxy.Request) {
+		var view fetch.Request
+		var data fetch.RequestData
+		if r.Parse(&view) != nil {
+			return
+		}
+		view.BorrowTo(&data)
+		r.Replace(&data)
+		for p := range view.Partitions() {
+			if code := c.code(r.Session(), string(p.Topic())); code != 0 {
+				r.RefusePartition(string(p.Topic()), p.Partition(), code)
+			}
+		}
+	}, fastcodec.Fetch)
+}
+
 // nameFunc returns a function with an action for the topics that are denied to a user, or nil for Keep.
 func (c *cluster) nameFunc(user string, action rewrite.Action) rewrite.NameFunc {
 	if action == rewrite.Keep {
@@ -227,6 +247,22 @@ func maskByTopicName(keys ...fastcodec.APIKey) func(*cluster) proxy.Options {
 			}
 		}, keys...)
 	}
+}
+
+// maskByTopic is like maskByTopicName, with the names in a view.
+func maskByTopic(*cluster) proxy.Options {
+	return onResponses(func(r *proxy.Response) {
+		var view fetch.Response
+		if r.Parse(&view) != nil {
+			return
+		}
+		for topic := range view.Topics().All() {
+			if string(topic.Topic()) == payroll {
+				r.EditRecords(maskPayroll)
+				return
+			}
+		}
+	}, fastcodec.Fetch)
 }
 
 // maskAndStaleReplace replaces a response by what it has parsed before the mask.
