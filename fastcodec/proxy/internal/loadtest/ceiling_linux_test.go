@@ -2,29 +2,25 @@ package loadtest
 
 import (
 	"bytes"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/binary"
-	"encoding/pem"
 	"fmt"
-	"math/big"
 	"net"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/kafkawire/kafkawire/fastcodec/client"
+	"github.com/kafkawire/kafkawire/fastcodec/client/scram"
+	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 func (p *process) wantNewClientServed(t *testing.T) {
 	t.Helper()
-	if _, err := ask(must(dial(t, new(net.Dialer), p.address)), beat); err != nil {
+	if _, err := ask(must(p.connect(t, new(net.Dialer))), beat); err != nil {
 		t.Error("a new client isn't served:", err)
 	}
 }
@@ -59,7 +55,7 @@ func TestGuardedServerStaysBelowTheCeiling(t *testing.T) {
 		}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			p := startGuarded(t)
+			p := startGuarded(t, setup{})
 			p.send(t, test.floods...)
 			p.wantBounded(t)
 			p.wantNewClientServed(t)
@@ -69,7 +65,7 @@ func TestGuardedServerStaysBelowTheCeiling(t *testing.T) {
 
 func TestFullQueuesStayBelowTheCeiling(t *testing.T) {
 	testenv.Load(t)
-	p := startCommand(t)
+	p := startCommand(t, setup{})
 	p.send(t, flood{4000, unanswered(8200)})
 	p.wantBounded(t)
 	p.wantNewClientServed(t)
@@ -81,26 +77,13 @@ func TestFullQueuesStayBelowTheCeiling(t *testing.T) {
 
 func TestSilentClientsStayBelowTheCeiling(t *testing.T) {
 	testenv.Load(t)
-	p := startCommand(t)
+	p := startCommand(t, setup{})
 	p.send(t, flood{17_000, []byte{0, 0}})
 	p.wantBounded(t)
 	if open := len(must(os.ReadDir(fmt.Sprintf("/proc/%d/fd", p.pid)))); open > 10_100 {
 		t.Errorf("%d descriptors are open", open)
 	}
 	p.wantNewClientServed(t)
-}
-
-// selfSigned returns a certificate, and the name of a PEM file that has it and its key.
-func selfSigned(t *testing.T) (tls.Certificate, string) {
-	key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), IPAddresses: []net.IP{{127, 0, 0, 1}}, NotAfter: time.Now().Add(time.Hour)}
-	text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: must(x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key))})
-	text = append(text, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: must(x509.MarshalPKCS8PrivateKey(key))})...)
-	path := filepath.Join(t.TempDir(), "both.pem")
-	if err := os.WriteFile(path, text, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return must(tls.X509KeyPair(text, text)), path
 }
 
 // unfinishedCertificate returns the hello of TLS 1.2, and size bytes of a longer certificate.
@@ -122,8 +105,8 @@ func TestUnfinishedHandshakesStayBelowTheCeiling(t *testing.T) {
 	testenv.Load(t)
 	for _, size := range []int{250_000, 16_500} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
-			cert, file := selfSigned(t)
-			p := startCommand(t, "-tls-cert", file, "-tls-key", file, "-tls-client-ca", file)
+			cert, file := certificateFile(t)
+			p := startCommand(t, setup{}, "-tls-cert", file, "-tls-key", file, "-tls-client-ca", file)
 			p.send(t, flood{10_000, unfinishedCertificate(size)})
 			p.wantBounded(t)
 			config := &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "127.0.0.1", Certificates: []tls.Certificate{cert}}
@@ -137,7 +120,7 @@ func TestUnfinishedHandshakesStayBelowTheCeiling(t *testing.T) {
 
 func TestLargeOrdinaryRequestsPass(t *testing.T) {
 	testenv.Load(t)
-	p := startGuarded(t)
+	p := startGuarded(t, setup{})
 	c := must(dial(t, new(net.Dialer), p.address))
 	for name, frame := range map[string][]byte{
 		"Produce of 99 MiB":           produceOf(99 << 20),
@@ -153,17 +136,66 @@ func TestLargeOrdinaryRequestsPass(t *testing.T) {
 
 func TestManyOrdinaryClientsStay(t *testing.T) {
 	testenv.Load(t)
-	p := startGuarded(t)
-	var clients []net.Conn
-	for range 5000 {
-		clients = append(clients, must(dial(t, new(net.Dialer), p.address)))
-	}
-	for _, c := range slices.Repeat(clients, 2) {
-		if _, err := ask(c, beat); err != nil {
-			t.Fatal(err)
-		}
-	}
+	p := startGuarded(t, setup{})
+	p.serve(t, 5000, 1, asks(beat, beat))
 	if p.wantBounded(t); p.measure() > 200 {
 		t.Error("an idle client takes over 40 KiB")
+	}
+}
+
+// 9,000 ordinary clients produce and fetch once, and stay. Then 700 others send costly requests, and read nothing.
+func TestClientsWithTLSStayBelowTheCeiling(t *testing.T) {
+	testenv.Load(t)
+	for name, start := range map[string]func(*testing.T) *process{
+		"guarded with a memory limit": func(t *testing.T) *process { return startGuarded(t, setup{TLS: true, memoryLimit: "1800MiB"}) },
+		"guarded without one":         func(t *testing.T) *process { return startGuarded(t, setup{TLS: true, ceiling: ceilingWithTLS}) },
+		"command": func(t *testing.T) *process {
+			_, file := certificateFile(t)
+			return startCommand(t, setup{TLS: true}, "-tls-cert", file, "-tls-key", file, "-broker-ca", file)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := start(t)
+			p.serve(t, 9000, 50, asks(produceOf(60_000), fetchOf(1)))
+			t.Logf("%d MiB after the ordinary clients", p.measure())
+			p.send(t, flood{300, deniedGroups(25_000)}, flood{200, shareSession(99_000)}, flood{100, newTopics(90_000)},
+				flood{80, deniedTopics(100_000)}, flood{20, frozen(subscription(1_300_000))})
+			p.wantBounded(t)
+			p.wantNewClientServed(t)
+		})
+	}
+}
+
+func TestStormOfLoginsSucceeds(t *testing.T) {
+	testenv.Load(t)
+	p := startGuarded(t, setup{TLS: true, Login: true})
+	p.serve(t, 3000, 3000, func(c net.Conn) error {
+		_, err := client.New(t.Context(), c, client.Options{SASL: scram.SHA256("user", password), Timeout: -1})
+		return err
+	})
+	p.wantBounded(t)
+}
+
+// The batch has 240 MiB after decompression, which is within the default limit. In zstd it has 31 kB.
+func TestMaskOfALargeBatchStaysBelowTheCeiling(t *testing.T) {
+	testenv.Load(t)
+	for _, test := range []struct {
+		codec     records.Codec
+		consumers int
+		ceiling   int64
+	}{{records.Zstd, 1, 700}, {records.Zstd, 8, ceiling}, {records.Gzip, 4, ceiling}, {records.LZ4, 4, ceiling}, {records.Snappy, 4, ceiling}} {
+		t.Run(fmt.Sprint(test.codec, "/", test.consumers), func(t *testing.T) {
+			batch := repetitiveBatch(test.codec, 240)
+			p := startGuarded(t, setup{Mask: true, batch: batch, ceiling: test.ceiling})
+			p.serve(t, test.consumers, test.consumers, func(c net.Conn) error {
+				for range 8 / test.consumers {
+					if size, err := ask(c, fetchOf(1)); err != nil || size < int64(len(batch)/4) {
+						return fmt.Errorf("a response of %d bytes: %w", size, err)
+					}
+				}
+				return nil
+			})
+			p.wantBounded(t)
+		})
 	}
 }

@@ -5,6 +5,7 @@ package loadtest
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
 	"encoding/binary"
 	"io"
 	"net"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/apiversions"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/heartbeat"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
@@ -25,7 +27,7 @@ var topicID = fastcodec.UUID{Hi: 7, Lo: 7}
 
 // startBroker returns the address of a broker with one topic. At an API that it doesn't know,
 // such as ListGroups, it stalls: it answers no more requests of that connection. After Heartbeat v0, it doesn't even read them.
-func startBroker(t *testing.T) string {
+func startBroker(t *testing.T, s setup) string {
 	l := must(net.Listen("tcp", "127.0.0.1:0"))
 	t.Cleanup(func() { l.Close() })
 
@@ -34,19 +36,34 @@ func startBroker(t *testing.T) string {
 	cluster.Topics = append(cluster.Topics, metadata.NewResponseTopicData())
 	cluster.Topics[0].Topic, cluster.Topics[0].TopicID = []byte(prefix+"t"), topicID
 	fetched := fetch.NewResponseData()
-	fetched.AddPartition([]byte(prefix+"t"), topicID, 0).Records = make([]byte, 60_000)
-	answers := map[fastcodec.APIKey]fastcodec.Appender{
-		fastcodec.Metadata:   &cluster,
-		fastcodec.Fetch:      &fetched,
-		fastcodec.Heartbeat:  new(heartbeat.ResponseData),
-		fastcodec.Produce:    new(produce.ResponseData),
-		fastcodec.ShareFetch: new(sharefetch.ResponseData),
+	if s.batch == nil {
+		s.batch = make([]byte, 60_000)
 	}
+	fetched.AddPartition([]byte(prefix+"t"), topicID, 0).Records = s.batch
+	versions := apiversions.NewResponseData()
+	for key := range fastcodec.APIKeys() {
+		if lowest, highest, ok := key.Versions(); ok {
+			versions.APIKeys = append(versions.APIKeys, apiversions.ResponseAPIKeyData{APIKey: key, MinVersion: lowest, MaxVersion: highest})
+		}
+	}
+	answers := map[fastcodec.APIKey]fastcodec.Appender{
+		fastcodec.APIVersions: &versions,
+		fastcodec.Metadata:    &cluster,
+		fastcodec.Fetch:       &fetched,
+		fastcodec.Heartbeat:   new(heartbeat.ResponseData),
+		fastcodec.Produce:     new(produce.ResponseData),
+		fastcodec.ShareFetch:  new(sharefetch.ResponseData),
+	}
+	config := serverTLS()
 	go func() {
 		for {
 			c, err := l.Accept()
 			if err != nil {
 				return
+			}
+			c.(*net.TCPConn).SetLinger(0) // or the loads would use up the ports
+			if s.TLS {
+				c = tls.Server(c, config)
 			}
 			go answer(t.Context(), c, answers)
 		}
@@ -56,7 +73,6 @@ func startBroker(t *testing.T) string {
 
 func answer(ctx context.Context, c net.Conn, answers map[fastcodec.APIKey]fastcodec.Appender) {
 	defer c.Close()
-	c.(*net.TCPConn).SetLinger(0) // or the loads would use up the ports
 	in := bufio.NewReaderSize(c, 512)
 	for {
 		h, err := skipRequest(in)
@@ -108,6 +124,51 @@ func dial(t *testing.T, dialer *net.Dialer, address string) (net.Conn, error) {
 	return c, err
 }
 
+// connect returns a connection to the proxy, with TLS if its setup has that.
+func (p *process) connect(t *testing.T, dialer *net.Dialer) (net.Conn, error) {
+	c, err := dial(t, dialer, p.address)
+	if err == nil && p.setup.TLS {
+		c = tls.Client(c, clientTLS)
+	}
+	return c, err
+}
+
+// serve lets n new clients run a script, most at a time. They stay until the test ends.
+func (p *process) serve(t *testing.T, n, most int, script func(net.Conn) error) {
+	t.Helper()
+	failures, running := make(chan error, n), make(chan struct{}, most)
+	var all sync.WaitGroup
+	for range n {
+		running <- struct{}{}
+		all.Go(func() {
+			c, err := p.connect(t, &narrow)
+			if err == nil {
+				err = script(c)
+			}
+			if err != nil {
+				failures <- err
+			}
+			<-running
+		})
+	}
+	all.Wait()
+	if len(failures) > 0 {
+		t.Fatalf("%d of %d clients have failed at %d MiB, the first with: %v; the log ends with\n%s", len(failures), n, p.measure(), <-failures, p.lastLogged())
+	}
+}
+
+// asks returns a script that sends each request after the response to the previous one.
+func asks(requests ...[]byte) func(net.Conn) error {
+	return func(c net.Conn) error {
+		for _, request := range requests {
+			if _, err := ask(c, request); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
 // A flood is a number of clients that send the same bytes, and read nothing.
 type flood struct {
 	clients int
@@ -124,7 +185,7 @@ func (p *process) send(t *testing.T, floods ...flood) {
 			dialer = new(net.Dialer) // or sending would take too long
 		}
 		for range f.clients {
-			c, err := dial(t, dialer, p.address)
+			c, err := p.connect(t, dialer)
 			if err != nil {
 				t.Error(err)
 				return

@@ -4,6 +4,9 @@ package loadtest
 
 import (
 	"bufio"
+	"cmp"
+	"crypto/tls"
+	"encoding/json"
 	"fmt"
 	"log"
 	"os"
@@ -20,6 +23,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy/login"
+	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
@@ -27,27 +32,58 @@ import (
 // ceiling is the resident size, in MiB, that a proxy with default settings must stay below.
 const ceiling = 2048
 
+// ceilingWithTLS is like ceiling, with TLS on both sides and without a memory limit.
+const ceilingWithTLS = 3584
+
 const prefix = "0123456789abcdef0123456789abcdef0123."
 
-// guardedBefore names the variable that makes the test binary a guarded Server, before the broker at that address.
-const guardedBefore = "KAFKAWIRE_GUARDED_BEFORE"
+// A setup says how a guarded Server differs from the usual one.
+type setup struct {
+	Broker string // its address; startGuarded sets it
+	TLS    bool   // on both sides
+	Login  bool   // by SCRAM-SHA-256, with any name and the password
+	Mask   bool   // it replaces the keys of fetched records
+
+	memoryLimit string // GOMEMLIMIT
+	ceiling     int64  // in MiB, if it isn't the usual one
+	batch       []byte // that the broker has, if it isn't the usual one
+}
+
+const password = "secret"
+
+// setupVariable names the variable that makes the test binary a guarded Server, with the setup in its JSON.
+const setupVariable = "KAFKAWIRE_GUARDED"
 
 func TestMain(m *testing.M) {
-	if broker := os.Getenv(guardedBefore); broker != "" {
-		serveGuarded(broker)
+	if text := os.Getenv(setupVariable); text != "" {
+		var s setup
+		if err := json.Unmarshal([]byte(text), &s); err != nil {
+			log.Fatal(err)
+		}
+		serveGuarded(s)
 	}
 	os.Exit(m.Run())
 }
 
 // serveGuarded runs a Server with Permit and a prefix until it is killed.
-func serveGuarded(broker string) {
+func serveGuarded(s setup) {
 	names := rewrite.Prefix(prefix)
-	options := proxy.Options{Edits: rewrite.Edits{Topics: names, Groups: names, Transactions: names}, Handler: proxy.Permit(allows)}
-	s, err := proxy.NewServer(proxy.ServerOptions{Options: options, Listen: "127.0.0.1:0", Bootstrap: []string{broker}})
-	if err == nil {
-		err = s.Start()
+	o := proxy.ServerOptions{Listen: "127.0.0.1:0", Bootstrap: []string{s.Broker}}
+	o.Edits, o.Handler = rewrite.Edits{Topics: names, Groups: names, Transactions: names}, proxy.Permit(allows)
+	if s.TLS {
+		o.TLS, o.DialFunc = serverTLS(), (&tls.Dialer{Config: clientTLS}).DialContext
 	}
-	if err != nil {
+	if s.Login {
+		stored := must(login.DeriveCredentials("SCRAM-SHA-256", password))
+		find := func(*proxy.Session, string) (login.Credentials, error) { return stored, nil }
+		o.Handler = proxy.Chain(must(login.New(login.Options{SCRAMSHA256: find, Lifetime: login.Forever})), o.Handler)
+	}
+	if s.Mask {
+		o.Edits.Records.Response = func(rewrite.Topic) func(records.Record, *records.Edit) {
+			return func(_ records.Record, e *records.Edit) { e.ReplaceKey([]byte("****")) }
+		}
+	}
+	if err := must(proxy.NewServer(o)).Start(); err != nil {
 		log.Fatal(err)
 	}
 	select {}
@@ -64,6 +100,7 @@ func allows(_ *proxy.Session, a layout.Action) bool {
 // A process is a proxy before a mock broker.
 type process struct {
 	address string
+	setup   setup
 	pid     int
 	peak    atomic.Int64 // resident size in MiB
 	ended   atomic.Bool
@@ -72,36 +109,39 @@ type process struct {
 	log strings.Builder
 }
 
-func startGuarded(t *testing.T) *process {
+func startGuarded(t *testing.T, s setup) *process {
+	s.Broker = startBroker(t, s)
 	cmd := exec.Command(os.Args[0])
-	cmd.Env = append(os.Environ(), guardedBefore+"="+startBroker(t))
-	return start(t, cmd)
+	cmd.Env = append(os.Environ(), setupVariable+"="+string(must(json.Marshal(s))))
+	return start(t, cmd, s)
 }
 
-func startCommand(t *testing.T, flags ...string) *process {
+// startCommand starts the command. Of the setup, only the broker's part applies.
+func startCommand(t *testing.T, s setup, flags ...string) *process {
 	testenv.NeedGo(t)
 	path := filepath.Join(t.TempDir(), "kafkawire")
 	if out, err := exec.Command("go", "build", "-o", path, "github.com/kafkawire/kafkawire/cmd/kafkawire").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	return start(t, exec.Command(path, append([]string{"proxy", "-listen", "127.0.0.1:0", "-bootstrap", startBroker(t)}, flags...)...))
+	return start(t, exec.Command(path, append([]string{"proxy", "-listen", "127.0.0.1:0", "-bootstrap", startBroker(t, s)}, flags...)...), s)
 }
 
 var listening = regexp.MustCompile(`listening address=(\S+)`)
 
 // start returns when the process listens.
-func start(t *testing.T, cmd *exec.Cmd) *process {
+func start(t *testing.T, cmd *exec.Cmd, s setup) *process {
 	var files syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil || files.Cur < 19_000 {
 		t.Fatalf("the limit on descriptors is %d, want 20,000: %v", files.Cur, err)
 	}
-	cmd.Env = append(cmd.Environ(), "GOGC=", "GOMEMLIMIT=")
+	cmd.Env = append(cmd.Environ(), "GOGC=", "GOMEMLIMIT="+s.memoryLimit)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	stderr := must(cmd.StderrPipe())
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	p := &process{pid: cmd.Process.Pid}
+	s.ceiling = cmp.Or(s.ceiling, ceiling)
+	p := &process{pid: cmd.Process.Pid, setup: s}
 	var running sync.WaitGroup
 	t.Cleanup(func() {
 		cmd.Process.Kill()
@@ -118,7 +158,7 @@ func start(t *testing.T, cmd *exec.Cmd) *process {
 	})
 	running.Go(func() {
 		for ; !p.ended.Load(); time.Sleep(10 * time.Millisecond) {
-			if p.measure() > ceiling {
+			if p.measure() > s.ceiling {
 				cmd.Process.Kill()
 			}
 		}
@@ -137,6 +177,11 @@ func (p *process) logged() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.log.String()
+}
+
+func (p *process) lastLogged() string {
+	logged := p.logged()
+	return logged[max(0, len(logged)-2000):]
 }
 
 // measure returns the peak resident size so far, in MiB.
@@ -178,8 +223,7 @@ func (p *process) wantBounded(t *testing.T) {
 	p.settle()
 	t.Logf("peak %d MiB", p.measure())
 	if p.ended.Load() {
-		logged := p.logged()
-		t.Fatalf("the proxy has ended at %d MiB, and the ceiling is %d; its log ends with\n%s", p.measure(), ceiling, logged[max(0, len(logged)-2000):])
+		t.Fatalf("the proxy has ended at %d MiB, and the ceiling is %d; its log ends with\n%s", p.measure(), p.setup.ceiling, p.lastLogged())
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/listgroups"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/fastcodec/api/sharefetch"
+	"github.com/kafkawire/kafkawire/fastcodec/records"
 )
 
 func frame(version int16, m fastcodec.Appender) []byte {
@@ -93,4 +94,17 @@ func longNames() []byte {
 	name := bytes.Repeat([]byte("n"), 32_000)
 	h := fastcodec.RequestHeaderData{Key: fastcodec.Heartbeat, Version: 4, ClientID: name}
 	return must(fastcodec.AppendRequest(nil, &h, &heartbeat.RequestData{GroupID: name}))
+}
+
+// repetitiveBatch returns a batch of n equal records of 1 MiB.
+func repetitiveBatch(codec records.Codec, n int) []byte {
+	var b records.Builder
+	h := records.NewBatchHeader()
+	h.Attributes = h.Attributes.WithCodec(codec)
+	b.Begin(h)
+	value := bytes.Repeat([]byte(`{"card":"none","note":"is paid"}`), 1<<15)
+	for range n {
+		b.Append(1, []byte("key"), value)
+	}
+	return bytes.Clone(must(b.Finish()))
 }
