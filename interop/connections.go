@@ -43,7 +43,7 @@ func (x *interop) connections() error {
 	}
 	defer broker.Close()
 	address, cert := fmt.Sprintf("%s:%d", clientHost, firstPort), filepath.Join(x.certs, "proxy.pem")
-	p, err := launch(exec.Command(filepath.Join(x.dir, "kafkawire"), "proxy", "-listen", address, "-bootstrap", broker.Addr().String(), "-sasl",
+	p, err := launch(exec.Command(filepath.Join(x.dir, "kafkawire"), "proxy", "-listen", address, "-ports", "any", "-bootstrap", broker.Addr().String(), "-sasl",
 		"-tls-cert", cert, "-tls-key", cert, "-monitor", monitorAddress), filepath.Join(x.dir, "connections-proxy.log"))
 	if err != nil {
 		return err

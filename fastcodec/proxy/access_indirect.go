@@ -21,7 +21,7 @@ func altersConfigs(key fastcodec.APIKey) bool {
 
 // isIndirect reports whether refuseIndirect has to see the requests of an API.
 func isIndirect(key fastcodec.APIKey) bool {
-	return altersConfigs(key) || key == fastcodec.CreateDelegationToken || rights.APIs()[key].Administers
+	return altersConfigs(key) || rights.APIs()[key].Tokens || rights.APIs()[key].Administers
 }
 
 // refuseIndirect keeps a client from getting around a policy by way of the cluster's or a group's
@@ -31,9 +31,9 @@ func (r *Request) refuseIndirect() {
 	checksNames := c.checksNames || r.checksNames
 	switch {
 	case c.checksRights:
-	case r.Key() == fastcodec.CreateDelegationToken:
+	case rights.APIs()[r.Key()].Tokens:
 		if checksNames || c.chosen {
-			refuseTokens(r) // a token's id is a new principal, which a rule for its owner would miss
+			refuseTokens(r) // with a new token, or the HMAC of another, a client is another principal
 		}
 	case (checksNames || c.editsNames) && isIndirect(r.Key()) && r.changesCluster(checksNames):
 		r.Refuse(fastcodec.CodeClusterAuthorizationFailed, "a proxy with a policy on names lets no client change the cluster, unless proxy.Permit allows it")

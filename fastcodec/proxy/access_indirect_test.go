@@ -59,12 +59,16 @@ func TestPolicyOnNamesLetsOnlyChangesToNamedTopicsPass(t *testing.T) {
 }
 
 // A token's id is a new principal, which a rule for the token's owner would miss.
-func TestPolicyThatKnowsTheUserLetsNoneCreateAToken(t *testing.T) {
+func TestPolicyThatKnowsTheUserLetsNoneUseTheTokenAPIs(t *testing.T) {
 	for name, o := range policiesOnNames() {
-		c := newTrial(t, newProxy(t, o))
-		c.askJSON(fastcodec.CreateDelegationToken, 3, `{}`)
-		if passes, sameForAll := len(c.seen) > 0, o.Handler == nil && o.EditsFor == nil; passes != sameForAll {
-			t.Errorf("%s: the request reaches the broker: %v", name, passes)
+		for _, key := range []fastcodec.APIKey{
+			fastcodec.CreateDelegationToken, fastcodec.RenewDelegationToken, fastcodec.ExpireDelegationToken, fastcodec.DescribeDelegationToken,
+		} {
+			c := newTrial(t, newProxy(t, o))
+			c.askJSON(key, 2, `{}`)
+			if passes, sameForAll := len(c.seen) > 0, o.Handler == nil && o.EditsFor == nil; passes != sameForAll {
+				t.Errorf("%s: %v reaches the broker: %v", name, key, passes)
+			}
 		}
 	}
 }

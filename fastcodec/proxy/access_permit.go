@@ -5,13 +5,16 @@ package proxy
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/describelogdirs"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/streamsgroupdescribe"
 	"github.com/kafkawire/kafkawire/fastcodec/api/streamsgroupheartbeat"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/deadletter"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/rights"
@@ -53,17 +56,29 @@ func Permit(allow func(*Session, layout.Action) bool) *Handler {
 // DenyTopics returns a [Permit] that denies all clients the topics with exactly these names, and whatever
 // else could reveal their records: all rights on the cluster, Kafka's internal topics, and the topics that
 // begin with "dlq.", to which brokers can copy any record. It allows everything else.
+//
+// [New] and [NewServer] fail for a name that no topic can have, such as "pii.*".
 func DenyTopics(topics ...string) *Handler {
 	denied := map[string]bool{"__consumer_offsets": true, "__transaction_state": true, "__share_group_state": true}
 	for _, topic := range topics {
 		denied[topic] = true
 	}
-	return Permit(func(_ *Session, a layout.Action) bool {
+	h := Permit(func(_ *Session, a layout.Action) bool {
 		if a.Resource == fastcodec.ACLResourceTopic {
-			return !denied[string(a.Name)] && !bytes.HasPrefix(a.Name, []byte(deadLetterDefault))
+			return !denied[string(a.Name)] && !deadletter.IsTopic(a.Name)
 		}
 		return a.Resource != fastcodec.ACLResourceCluster
 	})
+	if i := slices.IndexFunc(topics, isIllegalTopic); i >= 0 {
+		h.before[0].err = fmt.Errorf("proxy: DenyTopics: no topic can have the name %q: give exact names, or use Permit", topics[i])
+	}
+	return h
+}
+
+// isIllegalTopic reports whether Kafka refuses to create a topic with the name.
+func isIllegalTopic(name string) bool {
+	const characters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
+	return name == "" || name == "." || name == ".." || len(name) > longestTopic || strings.Trim(name, characters) != ""
 }
 
 func refuseTokens(r *Request) {

@@ -83,7 +83,7 @@ func (r *Request) refuseAll(code fastcodec.ErrorCode, message string) {
 // As with Authorize, clients can't change the cluster if a function for [AnyAPI] calls RefuseNames.
 func (r *Request) RefuseNames(f func(layout.Name) fastcodec.ErrorCode) {
 	r.check()
-	r.acted = true
+	r.sawNames = true
 	if links := r.session.proxy.handler; r.link < len(links) && links[r.link].requests[r.Key()] == nil {
 		r.checksNames = true // by a function for AnyAPI, which is a policy on names; see refuseIndirect
 	}
@@ -113,6 +113,9 @@ func (r *Request) refuseName(n layout.Name, f func(layout.Name) fastcodec.ErrorC
 	}
 	if !onlyID(named) {
 		code = f(named)
+		r.acted = r.acted || code != 0
+	} else if r.ofUser {
+		r.nameless.Add(n.ID) // it stays refused after a Hold
 	}
 	if code != 0 {
 		r.refused.AddName(n, partial.Cause{Code: code, Message: r.reason})

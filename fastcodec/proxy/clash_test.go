@@ -55,11 +55,11 @@ func TestFunctionsRunUnlessRemovedAndCannotChangeInUse(t *testing.T) {
 	var called []string
 	noting := func(name string) func(*Request) { return func(*Request) { called = append(called, name) } }
 	first, second := new(Handler), handle(AnyAPI, noting("removed"))
-	all := Chain(Chain(first, nil), second)
-	all.HandleRequest(fastcodec.ListGroups, noting("third"))
 	first.HandleRequest(fastcodec.ListGroups, noting("first"))
 	second.HandleRequest(AnyAPI, nil)
 	second.HandleRequest(fastcodec.ListGroups, noting("second"))
+	all := Chain(Chain(first, nil), second)
+	all.HandleRequest(fastcodec.ListGroups, noting("third"))
 	newTrial(t, newProxy(t, Options{Handler: all})).ask(fastcodec.ListGroups, 0, new(fastcodec.Raw))
 	if want := []string{"first", "second", "third"}; !slices.Equal(called, want) {
 		t.Errorf("called %q, want %q", called, want)
@@ -69,12 +69,44 @@ func TestFunctionsRunUnlessRemovedAndCannotChangeInUse(t *testing.T) {
 	if _, err := NewServer(ServerOptions{Options: Options{Handler: ofServer}, Listen: ":0", Bootstrap: []string{"broker.invalid:9092"}}); err != nil {
 		t.Fatal(err)
 	}
-	for i, h := range []*Handler{first, second, all, ofServer} {
+	chained := new(Handler)
+	Chain(chained)
+	for i, h := range []*Handler{first, second, all, ofServer, chained} {
 		if got := panicText(func() { h.HandleResponse(fastcodec.Produce, func(*Response) {}) }); !strings.Contains(got, "after New") {
 			t.Errorf("Handler %d: got the panic %q", i, got)
 		}
 	}
 	newProxy(t, Options{Handler: Chain(all)}) // it can still serve another Proxy
+}
+
+func TestChainKeepsTheRulesOfAVariableThatIsReused(t *testing.T) {
+	refuses := func(r *Request) { r.Refuse(fastcodec.CodePolicyViolation, "") }
+	reused := *handle(fastcodec.Produce, refuses)
+	policy := Chain(&reused)
+	reused = Handler{}
+	reused.HandleRequest(fastcodec.Produce, func(*Request) {})
+	own := handle(fastcodec.Produce, refuses)
+	*own = *Chain(handle(fastcodec.Produce, func(*Request) {}), own)
+	for name, h := range map[string]*Handler{"reused": Chain(&reused, policy), "assigned to its own Handler": own} {
+		c := newTrial(t, newProxy(t, Options{Handler: h}))
+		if c.ask(fastcodec.Produce, 13, produceTo(t, ownID)); len(c.seen) > 0 {
+			t.Errorf("%s: the rule is gone", name)
+		}
+	}
+}
+
+// Setting a field can't panic.
+func TestChainNeedsALoginWheneverSASLWasSet(t *testing.T) {
+	for _, x := range []struct{ before, after bool }{{false, false}, {true, false}, {false, true}} {
+		h := &Handler{SASL: x.before}
+		all := Chain(Chain(h), handle(fastcodec.ListGroups, func(*Request) {}))
+		*h = Handler{SASL: x.after}
+		c := newTrial(t, newProxy(t, Options{Handler: all}))
+		c.try(fastcodec.ListGroups, 0, new(fastcodec.Raw))
+		if served := len(c.seen) > 0; served == (x.before || x.after) {
+			t.Errorf("%+v: a client without a login is served: %v", x, served)
+		}
+	}
 }
 
 func TestClientsEditsAreAddedToTheSharedOnesOrEndTheConnection(t *testing.T) {

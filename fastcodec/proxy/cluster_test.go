@@ -336,6 +336,7 @@ func TestAdvertisedWildcardGetsOneWarning(t *testing.T) {
 		b.grown.Store(true)
 		o := b.options()
 		o.Listen, o.Advertise, o.ListenFunc = test.listen, test.advertise, listenAnywhere
+		o.Ports = AnyPorts
 		s, log := startServer(t, o)
 		eventually(t, "both brokers have a port", func() bool { return log.ports() == 2 })
 		ask(t, connect(t, s.Addr()), askVersionsV0)

@@ -167,7 +167,7 @@ func TestFramesBeforeAPanicAreDelivered(t *testing.T) {
 		"Observe":           {Options{Edits: hideAddresses, Observe: observe}, trip{join(beat, fatal), join(response(1, beaten...), response(2))}},
 		"Observe of answer": {Options{Handler: answers, Observe: observe}, trip{}},
 	} {
-		e := openEnds(t, newProxy(t, c.options), overTCP)
+		e := openEnds(t, newProxy(t, asSidecar(c.options)), overTCP)
 		carry(t, e.client, e.broker, join(beat, fatal), c.broker.request)
 		e.broker.Write(c.broker.response)
 		got, _ := io.ReadAll(e.client)

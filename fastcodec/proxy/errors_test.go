@@ -77,7 +77,7 @@ func TestBrokersEndNamesTheOldestRequest(t *testing.T) {
 		"acks 0 first":      {plain, sends(join(withAcks0(1), beatOf(2)), 2), oldestIs + "Heartbeat v0"},
 		"own answer first":  {plain, sends(join(local, produceV2), 1), oldestIs + "Produce v2"},
 		"own answer second": {plain, answers(join(beatOf(1), local, produceV2), 2, response(1, beaten...)), oldestIs + "Produce v2"},
-		"own request":       {Options{Edits: rewrite.Edits{Topics: rewrite.Prefix("a.")}}, sends(produceOf(t, 13, ownID, "value"), 1), oldestIs + "the proxy's own Metadata v12"},
+		"own request":       {asSidecar(Options{Edits: rewrite.Edits{Topics: rewrite.Prefix("a.")}}), sends(produceOf(t, 13, ownID, "value"), 1), oldestIs + "the proxy's own Metadata v12"},
 		"unknown API":       {observed, sends(request(999, 7, 1, "me"), 1), oldestIs + "APIKey(999) v7"},
 		"half a response":   {plain, answers(join(fetchV4, local, produceV2), 2, half), ", during the response to Fetch v4"},
 		"half, after acks 0 with its id": {

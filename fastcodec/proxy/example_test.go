@@ -24,7 +24,7 @@ func Example() {
 		answer.ErrorCode = fastcodec.CodeRebalanceInProgress
 		r.Answer(&answer)
 	})
-	// With real brokers, also set Edits.Endpoints.Response, or clients bypass the proxy: see ServeConn.
+	// Over TCP, ServeConn also needs Edits.Endpoints.Response.
 	p, err := proxy.New(proxy.Options{Handler: &h})
 	if err != nil {
 		fmt.Println(err)

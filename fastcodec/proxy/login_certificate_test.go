@@ -303,7 +303,7 @@ func TestReloadDoesNotChangeHowAnEarlierHandshakeIsJudged(t *testing.T) {
 	if err := early.Handshake(); err != nil {
 		t.Fatal(err)
 	}
-	current.Store(withVerifier(lax))
+	current.Store(withVerifier(withClientAuth(lax, tls.RequireAnyClientCert, nil)))
 	wantToldPrincipal(t, tls.Client(connect(t, s.Addr()), presenting(cert, lax)), "SSL/CN=admin")
 	wantToldPrincipal(t, early, noPrincipal)
 }
@@ -322,6 +322,7 @@ func TestHalfOfClientAuthIsAnError(t *testing.T) {
 		"RequireAnyClientCert":       {withClientAuth(base, tls.RequireAnyClientCert, nil), base, errNoClientCAs},
 		"VerifyClientCertIfGiven":    {withClientAuth(base, tls.VerifyClientCertIfGiven, nil), withCA, errNoClientCAs},
 		"RequireAndVerifyClientCert": {withClientAuth(base, tls.RequireAndVerifyClientCert, nil), withCA, errNoClientCAs},
+		"that and a callback":        {withVerifier(withClientAuth(base, tls.RequireAndVerifyClientCert, nil)), withCA, errNoClientCAs},
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := ServerOptions{Options: Options{Handler: tellsPrincipal()}, Listen: "127.0.0.1:0", TLS: x.config}
@@ -356,4 +357,55 @@ func TestPrincipalOutlastsItsCertificate(t *testing.T) {
 	elapsed.Store(int64(2 * time.Hour))
 	wantToldPrincipal(t, c, "SSL/CN=proxy")
 	wantToldPrincipal(t, tls.Client(connect(t, s.Addr()), own), noPrincipal)
+}
+
+// The callback may only log, so ClientCAs applies. Without a name, the client could escape a rule against it.
+func TestCertificateThatOnlyACallbackAcceptsEndsItsConnection(t *testing.T) {
+	ca := issueCertificate(t, "ca", nil, time.Hour)
+	pool := x509.NewCertPool()
+	pool.AddCert(ca.Leaf)
+	base := brokertest.TLS(t, "proxy")
+	asks := withClientAuth(base, tls.RequestClientCert, pool)
+	for name, config := range map[string]*tls.Config{
+		"one Config":            withVerifier(asks),
+		"only outer has the CA": choosing(asks, withVerifier(withClientAuth(base, tls.RequestClientCert, nil))),
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, log := startServer(t, ServerOptions{Options: Options{Handler: tellsPrincipal()}, TLS: config})
+			with := func(cert *tls.Certificate) net.Conn { return tls.Client(connect(t, s.Addr()), presenting(cert, base)) }
+			wantToldPrincipal(t, with(issueCertificate(t, "admin", ca, time.Hour)), "SSL/CN=admin")
+			wantToldPrincipal(t, with(new(tls.Certificate)), noPrincipal)
+			wantEndedWith(t, with(issueCertificate(t, "admin", nil, time.Hour)), log, errOnlyCallback)
+		})
+	}
+}
+
+func TestRevokedCertificateCannotResumeItsSession(t *testing.T) {
+	cert, errRevoked := issueCertificate(t, "bob", nil, time.Hour), errors.New("revoked")
+	pool := x509.NewCertPool()
+	pool.AddCert(cert.Leaf)
+	for mode, cas := range map[tls.ClientAuthType]*x509.CertPool{tls.RequireAndVerifyClientCert: pool, tls.RequireAnyClientCert: nil} {
+		for _, version := range tlsVersions {
+			var revoked atomic.Bool
+			config := withClientAuth(brokertest.TLS(t, "proxy"), mode, cas)
+			config.VerifyPeerCertificate = func(raw [][]byte, chains [][]*x509.Certificate) error {
+				if revoked.Load() || !slices.Equal(raw[0], cert.Certificate[0]) || (len(chains) > 0) != (cas != nil) {
+					return errRevoked
+				}
+				return nil
+			}
+			s, log := startServer(t, ServerOptions{Options: Options{Handler: tellsPrincipal()}, TLS: config})
+			own := presenting(cert, config)
+			own.MaxVersion = version
+			for range 2 {
+				wantToldPrincipal(t, tls.Client(connect(t, s.Addr()), own), "SSL/CN=bob")
+			}
+			revoked.Store(true)
+			c := tls.Client(connect(t, s.Addr()), own)
+			wantEndedWith(t, c, log, errRevoked)
+			if !c.ConnectionState().DidResume {
+				t.Errorf("%v, %s: the session wasn't resumed", mode, tls.VersionName(version))
+			}
+		}
+	}
 }

@@ -448,7 +448,7 @@ func TestSmallFramesThatGrowAllocateNothing(t *testing.T) {
 	}
 	for _, size := range []int{300_000, 450_000, 600_000, 5 << 20} {
 		h, grown := enlarging(size)
-		e := openEnds(t, newProxy(t, Options{Handler: Chain(h, h)}), overTCP)
+		e := openEnds(t, newProxy(t, asSidecar(Options{Handler: Chain(h, h)})), overTCP)
 		asked := join(request(fastcodec.ListGroups, 0, 1, "me"), request(fastcodec.Heartbeat, 0, 1, "me"))
 		answers, want := join(filler(20), filler(1000)), join(filler(20), grown)
 		got := make([]byte, len(want))

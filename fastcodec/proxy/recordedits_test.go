@@ -156,7 +156,7 @@ func TestLaterResponsesThatAreCutAllocateNothing(t *testing.T) {
 			"EditRecords": {Handler: editsFetched(choose)},
 			"then a copy": {Handler: editsFetched(choose, inAllTopics(func(r records.Record, e *records.Edit) { e.ReplaceValue(r.Value()) }))},
 		} {
-			e, got := openEnds(t, newProxy(t, options), overTCP), make([]byte, 10*len(response))
+			e, got := openEnds(t, newProxy(t, asSidecar(options)), overTCP), make([]byte, 10*len(response))
 			go func() {
 				for in := make([]byte, len(requests[0])); ; e.broker.Write(response) {
 					if _, err := io.ReadFull(e.broker, in); err != nil {
@@ -182,5 +182,42 @@ func TestLaterResponsesThatAreCutAllocateNothing(t *testing.T) {
 			}
 			e.client.Close()
 		}
+	}
+}
+
+func TestDropWithoutAllowDropRefusesTheBatchAndIsLogged(t *testing.T) {
+	drops := inAllTopics(func(r records.Record, e *records.Edit) {
+		if string(r.Value()) == "secret" {
+			e.Drop()
+		}
+	})
+	for way, o := range map[string]Options{"Edits": {Edits: rewrite.Edits{Records: rewrite.Records{Response: drops}}}, "Handler": {Handler: editsFetched(drops)}} {
+		c, log := loggedTrial(t, o)
+		got := ""
+		for p := range fetchVia(t, c.wire, 12, 1<<20, func() *fetch.ResponseData { return fetchedLogs(batchOf(t, "secret"), batchOf(t, "open")) }).Partitions() {
+			got += fmt.Sprintf("%v %v; ", p.ErrorCode(), len(p.Records()) > 0)
+		}
+		if want := "INVALID_RECORD false; NONE true; "; got != want || log.count("call Edit.Clear") != 1 {
+			t.Errorf("%s: got %s, want %s; log %q", way, got, want, log.b.String())
+		}
+	}
+}
+
+// A broker often cuts the last batch, and EditRecords leaves that out. That is no edit of the function.
+func TestResponseCanBeHeldAfterCountingItsRecords(t *testing.T) {
+	count := 0
+	c := newTrial(t, newProxy(t, Options{Handler: onResponses(func(r *Response) {
+		if r.Value == nil {
+			r.Value = true
+			r.EditRecords(inAllTopics(func(records.Record, *records.Edit) { count++ }))
+			r.Hold()
+		}
+	}, bothFetches...)}))
+	log := batchPerValue(t, []byte("whole"), []byte("cut"))
+	c.broker = func(parcel) []byte { return encoded(t, fetchedLogs(log[:len(log)-1]), 12) }
+	c.try(fastcodec.Fetch, 12, new(fetch.NewRequestData()))
+	c.resumeAndAnswer()
+	if count != 1 || c.err != nil || !bytes.Contains(c.toClient, []byte("whole")) {
+		t.Errorf("%d records were counted, and the client got %q: %v", count, c.toClient, c.err)
 	}
 }

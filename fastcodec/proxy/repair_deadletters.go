@@ -13,12 +13,12 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/describeconfigs"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/deadletter"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 )
 
 const (
 	deadLetterSetting = "errors.deadletterqueue.topic.name.prefix"
-	deadLetterDefault = "dlq."
 
 	brokersVersion, configsVersion = 4, 1 // of Metadata and DescribeConfigs; brokers since 1.1 serve both
 )
@@ -52,9 +52,9 @@ func (r *Request) checkDeadLetters() {
 		case !bytes.HasPrefix(name, p.value):
 			r.Refuse(fastcodec.CodeInvalidConfig, fmt.Sprintf("dead letters would be lost: the proxy renames their topic, and the broker's %s is %q; "+
 				"set it to the empty string", deadLetterSetting, p.value))
-		case p.unknown && bytes.HasPrefix(n.Text, []byte(deadLetterDefault)) && !bytes.HasPrefix(name, []byte(deadLetterDefault)):
+		case p.unknown && deadletter.IsTopic(n.Text) && !deadletter.IsTopic(name):
 			r.Refuse(fastcodec.CodeInvalidConfig, fmt.Sprintf("dead letters could be lost: the proxy renames their topic, and can't read the broker's %s; "+
-				"if that is empty, choose a topic that doesn't begin with %q", deadLetterSetting, deadLetterDefault))
+				"if that is empty, choose a topic that doesn't begin with %q", deadLetterSetting, deadletter.Prefix))
 		case p.unknown:
 			r.session.warnOfTopic(string(name), "dead-letter topic couldn't be checked", fmt.Errorf("topic %q: brokers drop its dead letters unless it begins with their %s: "+
 				"set that to the empty string, or let the client have DESCRIBE_CONFIGS on the cluster, so that the proxy can read it", name, deadLetterSetting))

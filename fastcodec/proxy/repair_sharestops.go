@@ -46,8 +46,11 @@ func (a shareStop) outlasts(b shareStop) bool {
 	return a.until.IsZero() || !b.until.IsZero() && a.until.After(b.until)
 }
 
+// lastDelivery is the default of share.delivery.count.limit. After it, brokers give a record up.
+const lastDelivery = 5
+
 // sharePause returns how long a code stops a group if records are withheld at a repeated delivery,
-// or 0 for a stop without an end. By default, brokers give a record up after its fifth delivery.
+// or 0 for a stop without an end.
 func sharePause(code fastcodec.ErrorCode, delivery int16) time.Duration {
 	switch {
 	case !code.Retriable() || delivery > 3:
@@ -152,16 +155,22 @@ func shareMaxWait(body []byte) time.Duration {
 func (s *Session) noteWithheld(w withheldShare) {
 	topic, _ := s.lookups.name(s.proxy, w.topic)
 	topic = cmp.Or(topic, w.topic.String())
-	text, outlook := "records withheld from a share group", "the broker offers them again when their locks expire"
+	text := "records withheld from a share group"
+	outlook := fmt.Sprintf("the broker offers them again only if share.delivery.count.limit (default %d) is above %d", lastDelivery, w.delivery)
 	// A topic that is denied or has no name is refused in the next request anyway.
 	code, session := cmp.Or(w.code, fastcodec.ErrorCode(s.handlerRecords.watcher.Withheld)), s.shares.latest
 	if w.delivery > 1 && code != 0 && code != fastcodec.CodeUnknownTopicID && session != nil && session.isForwarded(w.topic, w.partition) {
 		pause := sharePause(code, w.delivery)
 		s.proxy.stoppedShares.add(groupTopic{session.group, w.topic}, code, pause)
-		text, outlook = "share group stopped", fmt.Sprintf("so that the broker keeps them, the group gets %v for this topic until the proxy restarts", code)
+		duration := "until the proxy restarts"
 		if pause > 0 {
-			outlook = fmt.Sprintf("so that the broker keeps them, the group gets %v for this topic for %v", code, pause)
+			duration = fmt.Sprint("for ", pause)
 		}
+		text = "share group stopped"
+		outlook = fmt.Sprintf("%s; the group gets %v for this topic %s", outlook, code, duration)
+	}
+	if w.delivery >= lastDelivery {
+		text = "records lost to a share group"
 	}
 	s.warnOfTopic(topic, text, fmt.Errorf("topic %s, partition %d: %d records from offset %d count as delivered: %s", topic, w.partition, w.count, w.offset, outlook))
 }

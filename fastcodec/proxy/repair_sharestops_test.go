@@ -247,3 +247,14 @@ func TestConsumerThatLeavesStopsNoGroup(t *testing.T) {
 	}
 	x.wantCounts("g a.own:3")
 }
+
+func TestLogCallsRecordsLostAtTheirLastDelivery(t *testing.T) {
+	for delivery, lost := range map[int16]int{1: 0, 4: 0, 5: 1} {
+		x := newRedelivery(t, Options{Edits: refusingTopics(map[string]fastcodec.ErrorCode{ownTopic: fastcodec.CodeInvalidRecord})})
+		x.counts["g a.own"] = delivery - 1
+		x.poll("", "g", ownID)
+		if x.log.count("records lost") != lost || x.log.count(fmt.Sprint("share.delivery.count.limit (default 5) is above ", delivery)) != 1 {
+			t.Errorf("delivery %d: log %q", delivery, x.log.b.String())
+		}
+	}
+}

@@ -104,7 +104,7 @@ func TestEnlargedBatchesWithoutAcksArriveWholeAndInOrder(t *testing.T) {
 			var view produce.Request
 			q.check(view.Parse(q.body, q.version))
 			for p := range view.Partitions() {
-				if len(p.Records()) > kafkaBatchLimit || view.Acks() != 0 || view.TimeoutMs() != 1234 || string(p.Topic()) != ownTopic && p.TopicID() != ownID {
+				if len(p.Records()) > len(full) || view.Acks() != 0 || view.TimeoutMs() != 1234 || string(p.Topic()) != ownTopic && p.TopicID() != ownID {
 					t.Fatalf("%s: %d bytes for topic %q, acks %d, timeout %d", name, len(p.Records()), p.Topic(), view.Acks(), view.TimeoutMs())
 				}
 				got[p.Partition()] = append(got[p.Partition()], recordsOf(t, p.Records(), q.version)...)
@@ -119,22 +119,22 @@ func TestEnlargedBatchesWithoutAcksArriveWholeAndInOrder(t *testing.T) {
 				t.Errorf("%s, partition %d: got %d records, want %d, or others", name, i, len(got[i]), len(want))
 			}
 		}
-		if want := 1 + 3 + 3 + 1; len(seen) != want { // 2.5 MB make three pieces
-			t.Errorf("%s: %d requests, want %d", name, len(seen), want)
+		if most := 1 + 4 + 4 + 1; len(seen) > most { // 2.5 MB make three pieces, or four with room for uneven compression
+			t.Errorf("%s: %d requests, want at most %d", name, len(seen), most)
 		}
 	}
 }
 
-func TestBatchWithoutAcksStaysWholeUnlessAnEditTakesItAboveTheLimit(t *testing.T) {
-	large, full := numberedBatch(t, records.None, 2000, 1000), numberedBatch(t, records.None, 900, 1000)
+func TestBatchWithoutAcksStaysWholeUnlessAnEditEnlargesItBeyond64KiB(t *testing.T) {
+	large, small := numberedBatch(t, records.None, 2000, 1000), numberedBatch(t, records.None, 16, 1000)
 	for name, x := range map[string]struct {
 		edit  rewrite.RecordsFunc
 		batch []byte
 	}{
-		"renamed":           {nil, large},
-		"read":              {inAllTopics(func(records.Record, *records.Edit) {}), large},
-		"made smaller":      {inAllTopics(func(r records.Record, e *records.Edit) { e.ReplaceValue(r.Value()[1:]) }), large},
-		"enlarged a little": {paddingWith(10), full},
+		"renamed":      {nil, large},
+		"read":         {inAllTopics(func(records.Record, *records.Edit) {}), large},
+		"made smaller": {inAllTopics(func(r records.Record, e *records.Edit) { e.ReplaceValue(r.Value()[1:]) }), large},
+		"small":        {paddingWith(2000), small},
 	} {
 		edits := tenantEdits
 		edits.Records.Request = x.edit
@@ -150,7 +150,7 @@ func TestSplitRequestIsObservedOnceAndAllocatesNothing(t *testing.T) {
 	}
 	observed, sent := 0, 0
 	o := Options{Edits: rewrite.Edits{Records: rewrite.Records{Request: paddingWith(500)}}, Observe: func(Exchange) { observed++ }}
-	e := openEnds(t, newProxy(t, o), overTCP)
+	e := openEnds(t, newProxy(t, asSidecar(o)), overTCP)
 	defer e.broker.Close()
 	defer e.client.Close()
 	var req produce.RequestData
@@ -179,7 +179,8 @@ func TestEnlargedBatchWithoutAcksArrivesOrIsLogged(t *testing.T) {
 		arrives              bool
 	}{
 		"default limit":      {1000, 1000, kafkaBatchLimit, true},
-		"lowered limit":      {100, 1000, 120_000, false},
+		"lowered limit":      {100, 1000, 120_000, true},
+		"limit below 64 KiB": {30, 1000, 32_000, false},
 		"single record":      {1, kafkaBatchLimit - 200, kafkaBatchLimit, false},
 		"one of two records": {2, kafkaBatchLimit - 200, kafkaBatchLimit, false},
 		"raised limit":       {1, kafkaBatchLimit - 200, 8 << 20, true},

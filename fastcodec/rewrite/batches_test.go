@@ -83,7 +83,7 @@ func TestResponseHasOnlyOneReserveAboveItsBudget(t *testing.T) {
 		t.Fatal(err)
 	}
 	for reserve, want := range map[bool]error{false: nil, true: errNextFetch} {
-		e := editor{src: log, plan: new(plan), reserve: reserve, mapper: &records.Mapper{Budget: 1, MaxDecompressed: 1 << 20}}
+		e := editor{src: log, rewriter: new(Rewriter), plan: new(plan), reserve: reserve, mapper: &records.Mapper{Budget: 1, MaxDecompressed: 1 << 20}}
 		if err := e.fetchedBatch(0, batch, func(records.Record, *records.Edit) bool { return true }, true); err != want {
 			t.Errorf("reserve in use: %v: got %v, want %v", reserve, err, want)
 		}

@@ -82,7 +82,12 @@ listen kafka
 
 // command returns the command line of a proxy, to run in the folder of the certificates.
 func (b *Benchmark) command(p program, w row, listen string) ([]string, error) {
-	kafkawire := []string{filepath.Join(p.dir, "kafkawire"), "proxy", "-listen", listen, "-bootstrap"}
+	advertised := listen // clients use only this address
+	if w.tls {
+		_, port, _ := net.SplitHostPort(listen)
+		advertised = net.JoinHostPort(b.ServerName, port)
+	}
+	kafkawire := []string{filepath.Join(p.dir, "kafkawire"), "proxy", "-listen", listen, "-advertise", advertised, "-bootstrap"}
 	switch {
 	case p.dir == "":
 		file, config := filepath.Join(b.Dir, "haproxy.cfg"), fmt.Sprintf(haproxyConfig, 16<<10, listen, b.Broker)
@@ -99,7 +104,7 @@ func (b *Benchmark) command(p program, w row, listen string) ([]string, error) {
 	case w.policy != "":
 		return []string{filepath.Join(p.dir, "policies"), w.policy, listen, b.Broker}, nil
 	case w.tls:
-		return append(kafkawire, b.TLSBroker, "-sasl", "-advertise", b.ServerName, "-tls-cert", "proxy.pem", "-tls-key", "proxy.pem",
+		return append(kafkawire, b.TLSBroker, "-sasl", "-tls-cert", "proxy.pem", "-tls-key", "proxy.pem",
 			"-broker-ca", "ca.pem", "-broker-cert", "client.pem", "-broker-key", "client.pem"), nil
 	}
 	return append(kafkawire, b.Broker), nil

@@ -263,10 +263,20 @@ func (l *login) record(topic string) []byte {
 	switch {
 	case l.empty:
 		return nil
+	case topic == "dlq.pay" && l.policy.masksCopies:
+		return deadLetterOf(payroll, deniedValue)
 	case l.mayNotRead(topic):
 		return batchOf(records.NewBatchHeader(), deniedValue+" of "+topic)
 	}
 	return batchOf(records.NewBatchHeader(), allowedValue+" of "+topic)
+}
+
+// deadLetterOf returns a batch with the copy that Kafka 4.4 makes of a topic's record.
+func deadLetterOf(topic, value string) []byte {
+	var b records.Builder
+	b.Begin(records.NewBatchHeader())
+	b.Append(0, nil, []byte(value), records.Header{Key: []byte("__dlq.errors.topic"), Value: []byte(topic)})
+	return must(b.Finish())
 }
 
 func batchOf(h records.BatchHeader, values ...string) []byte {

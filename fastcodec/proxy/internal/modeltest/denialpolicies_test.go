@@ -30,6 +30,7 @@ type policy struct {
 	forAll      bool // a revocation is for all users
 	tenants     bool // clients know their topics without their name and a dot
 	masks       bool // brokers read denied records, but clients don't get their values
+	masksCopies bool // nor those of the dead letters that brokers have copied from them
 	onlyReads   bool // clients can write to a denied topic, and delete it
 	cluster     bool // clients can change the cluster
 	deadLetters bool // clients can set dead-letter configs
@@ -54,12 +55,14 @@ var denialPolicies = map[string]policy{
 	"Hide per user":            {options: hidePerUser},
 	"Tenant":                   {options: tenants, denies: foreign, tenants: true, deadLetters: true},
 	"a missing prefix":         {options: onlyTenantA, denies: func(user, topic string) bool { return user != "a" || foreign(user, topic) }, tenants: true, deadLetters: true},
-	"a login that expires":     {options: noPolicy, denies: func(_, _ string) bool { return false }, lifetime: 4250 * time.Millisecond, cluster: true, deadLetters: true},
-	"a mask":                   masking(maskInEdits),
+	"a login that expires":     {options: noPolicy, denies: nobody, lifetime: 4250 * time.Millisecond, cluster: true, deadLetters: true},
+	"a mask":                   masking(maskInEdits).withCopies(),
+	"a mask in a Handler":      masking(maskInHandler).withCopies(),
+	"a rule for Produce":       {options: ruleForProduce, denies: nobody, cluster: true},
 	"a mask by TopicName":      masking(maskByTopicName(fastcodec.Fetch, fastcodec.ShareFetch)),
 	"a mask by Topic":          masking(maskByTopic).withoutShares(),
 	"a mask for Fetch":         masking(maskByTopicName(fastcodec.Fetch)).withoutShares(),
-	"a mask and a client's edit of produced records": masking(maskAndEditsFor(rewrite.Records{Request: noEdit})),
+	"a mask and a client's edit of produced records": masking(maskAndEditsFor(rewrite.Records{Request: noEdit})).withCopies(),
 	"a mask and a client's edit of fetched records":  masking(maskAndEditsFor(rewrite.Records{Response: noEdit})).clashing(),
 	"a mask and a stale Replace":                     masking(maskAndStaleReplace).clashing(),
 }
@@ -73,6 +76,11 @@ func (p policy) withoutShares() policy {
 	return p
 }
 
+func (p policy) withCopies() policy {
+	p.masksCopies = true
+	return p
+}
+
 func (p policy) clashing() policy {
 	p.clashes = true
 	return p
@@ -81,6 +89,8 @@ func (p policy) clashing() policy {
 func payrollOrDeadLetters(_, topic string) bool {
 	return topic == payroll || strings.HasPrefix(topic, "dlq.")
 }
+
+func nobody(_, _ string) bool { return false }
 
 func foreign(user, topic string) bool { return !strings.HasPrefix(topic, user+".") }
 
@@ -176,6 +186,11 @@ func ruleOnTopic(c *cluster) proxy.Options {
 	}, fastcodec.Fetch)
 }
 
+// ruleForProduce refuses nothing, but could.
+func ruleForProduce(*cluster) proxy.Options {
+	return onRequests(func(*proxy.Request) {}, fastcodec.Produce)
+}
+
 // nameFunc returns a function with an action for the topics that are denied to a user, or nil for Keep.
 func (c *cluster) nameFunc(user string, action rewrite.Action) rewrite.NameFunc {
 	if action == rewrite.Keep {
@@ -224,6 +239,10 @@ func noEdit(rewrite.Topic) func(records.Record, *records.Edit) { return nil }
 
 func maskInEdits(*cluster) proxy.Options {
 	return proxy.Options{Edits: rewrite.Edits{Records: rewrite.Records{Response: maskPayroll}}}
+}
+
+func maskInHandler(*cluster) proxy.Options {
+	return onResponses(func(r *proxy.Response) { r.EditRecords(maskPayroll) }, fastcodec.Fetch, fastcodec.ShareFetch)
 }
 
 func maskAndEditsFor(own rewrite.Records) func(*cluster) proxy.Options {

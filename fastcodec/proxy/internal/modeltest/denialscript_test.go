@@ -57,7 +57,7 @@ type caller struct {
 
 // proxy returns a function that connects to a new Proxy. A user, if there is one, logs in.
 func (c *cluster) proxy(o proxy.Options) func(user string) *caller {
-	p := must(proxy.New(o))
+	p := newSidecar(o)
 	return func(user string) *caller { return &caller{wire: c.connect(p, user)} }
 }
 

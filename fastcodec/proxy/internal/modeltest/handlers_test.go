@@ -161,6 +161,10 @@ func (h handler) request(r *proxy.Request) {
 	if r.Value == nil {
 		r.Value = &visit{request: q, link: h.index}
 	}
+	if v := r.Value.(*visit); h.holds && v.calls == 0 && w.roll("look", h.index, q.serial).oneIn(4) {
+		h.lookAndHold(r, v)
+		return
+	}
 	defer h.maybeHold(r.Value.(*visit), r.Session(), r.Hold)
 	for _, e := range m.elements {
 		if p := w.partitionOf(q, e); w.expectRequest(q, p).reaches < h.index {
@@ -193,6 +197,16 @@ func (h handler) request(r *proxy.Request) {
 			r.RefusePartition(p.topic, p.index, given(code))
 		}
 	}
+}
+
+// lookAndHold reads a request's names and records, and then holds it. The next call needn't repeat that.
+func (h handler) lookAndHold(r *proxy.Request, v *visit) {
+	v.calls++
+	r.RefuseNames(func(layout.Name) fastcodec.ErrorCode { return 0 })
+	r.EditRecords(func(rewrite.Topic) func(records.Record, *records.Edit) {
+		return func(records.Record, *records.Edit) {}
+	})
+	go r.Hold()()
 }
 
 func (h handler) edit(r *proxy.Request) {

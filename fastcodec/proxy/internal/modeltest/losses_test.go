@@ -4,6 +4,7 @@ package modeltest
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -27,6 +28,7 @@ type partitionLog struct {
 	mu     sync.Mutex
 	values []string
 	next   int32 // the sequence number that it expects, once it has values
+	limit  int   // max.message.bytes; 0 means maxMessageBytes
 }
 
 // maxMessageBytes is the default of the brokers' message.max.bytes.
@@ -46,7 +48,7 @@ func (l *partitionLog) respond(key fastcodec.APIKey, version int16, body []byte)
 func (l *partitionLog) store(b records.Batch) fastcodec.ErrorCode {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if b.Size() > maxMessageBytes {
+	if b.Size() > cmp.Or(l.limit, maxMessageBytes) {
 		return fastcodec.CodeMessageTooLarge
 	}
 	if b.ProducerID() >= 0 && len(l.values) > 0 && b.BaseSequence() != l.next {
@@ -96,10 +98,10 @@ func TestEnlargedBatchesWithAcksZeroArriveWholeAndInOrder(t *testing.T) {
 	eachSeed(t, []string{"in Edits", "in a Handler"}, func(t *testing.T, d dice, where string) {
 		header := make([]byte, pick(d, 1, 300, 2000))
 		o := editing(where, false, func(_ records.Record, e *records.Edit) { e.AddHeader([]byte("h"), header) })
-		var log partitionLog
-		c, version := dial(t, must(proxy.New(o)), log.respond), pick(d, versions[fastcodec.Produce]...)
+		log := partitionLog{limit: pick(d, maxMessageBytes, 256<<10, 128<<10)}
+		c, version := dial(t, newSidecar(o), log.respond), pick(d, versions[fastcodec.Produce]...)
 		var sent []string
-		for _, size := range []int{d.IntN(20_000), maxMessageBytes - d.IntN(50_000), d.IntN(20_000)} {
+		for _, size := range []int{d.IntN(20_000), log.limit - d.IntN(50_000), d.IntN(20_000)} {
 			valueSize := pick(d, 1000, 9000)
 			values := make([]string, max(size/(valueSize+20), 2))
 			for i := range values {
@@ -147,7 +149,7 @@ func TestIdempotentBatchesKeepTheirOrderAfterRefusals(t *testing.T) {
 			return calls == 1 || newDice(salt+uint64(calls)).oneIn(4)
 		})
 		var log partitionLog
-		c, version := dial(t, must(proxy.New(o)), log.respond), pick(d, versions[fastcodec.Produce]...)
+		c, version := dial(t, newSidecar(o), log.respond), pick(d, versions[fastcodec.Produce]...)
 		var unsent []int32
 		var want []string
 		for i, first := int32(0), pick(d, 0, 1, d.Int32N(1<<30)); i < 12; i++ {
@@ -213,7 +215,7 @@ func TestShareGroupLosesNoRecordToARefusal(t *testing.T) {
 			}
 		})
 		var group shareGroup
-		p := must(proxy.New(o))
+		p := newSidecar(o)
 		c, delivered, told := dial(t, p, group.respond), false, false
 		for !delivered && time.Since(start) < 40*time.Minute {
 			if d.oneIn(20) {

@@ -67,7 +67,7 @@ func (m *member) run(t *testing.T) {
 	for _, offsets := range []*map[partition]int64{&m.received, &m.acked, &m.accepted, &m.position, &m.told, &m.broker.end, &m.broker.acquired, &m.broker.acknowledged} {
 		*offsets = map[partition]int64{}
 	}
-	m.proxy = must(proxy.New(m.options()))
+	m.proxy = newSidecar(m.options())
 	m.connect()
 	defer func() { m.conn.Close() }()
 	m.heartbeat()

@@ -1,0 +1,28 @@
+// The ports of a Server's brokers, which clients remember across its restarts.
+
+package proxy
+
+import (
+	"errors"
+	"net"
+	"strings"
+)
+
+// PortRange is a range of ports, both ends included.
+type PortRange struct{ Low, High int }
+
+// AnyPorts, as ServerOptions.Ports, gives each broker any free port, which is another one after each start.
+// Clients that don't bootstrap again then keep trying the old ports until they are restarted.
+var AnyPorts = PortRange{Low: -1, High: -1}
+
+var errPortsMove = errors.New("proxy: brokers would get other ports at each start, and some clients would keep trying the old ones: " +
+	"set Ports (-ports), as in 19100-19199, or accept that with AnyPorts (-ports any)")
+
+// portsMove reports whether a restart keeps the address of Listen, but changes those that clients are told for the brokers.
+func (o *ServerOptions) portsMove() bool {
+	_, first, _ := net.SplitHostPort(o.Listen)
+	_, told, _ := net.SplitHostPort(strings.TrimSpace(o.Advertise))
+	listenStays := strings.Trim(first, "0") != ""
+	toldStays := told != "" && !strings.Contains(told, "{port}")
+	return listenStays && !toldStays && o.Ports == PortRange{} && len(o.Map) == 0 && !o.SNI
+}
