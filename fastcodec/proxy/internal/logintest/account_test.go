@@ -195,7 +195,8 @@ func TestFailedRenewalIsLogged(t *testing.T) {
 			r.want(&failures, 1, cause)
 			r.want(&r.log, 0, "s3cret")
 			r.want(&observed, 1, "Produce <nil>")
-			r.want(&observed, 1, "Produce the proxy's own account")
+			r.want(&observed, 1, "Produce") // the second wasn't forwarded
+			r.want(&observed, 1, "the proxy's own account")
 		})
 	}
 }
