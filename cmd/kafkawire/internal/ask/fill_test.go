@@ -42,8 +42,8 @@ func TestReadsGetWhatAClientSendsButSelectNothingInSilence(t *testing.T) {
 
 func TestMissingTimeoutIsThatOfTheRequest(t *testing.T) {
 	for body, want := range map[string]string{
-		`{"topicNames":[]}`:               "\x00\x00\x00\x00\x00\x00\x1b\x58",
-		`{"topicNames":[],"timeoutMs":0}`: "\x00\x00\x00\x00\x00\x00\x00\x00",
+		`{"topicNames":["t"]}`:               "\x00\x00\x00\x01\x00\x01t\x00\x00\x1b\x58",
+		`{"topicNames":["t"],"timeoutMs":0}`: "\x00\x00\x00\x01\x00\x01t\x00\x00\x00\x00",
 	} {
 		r, err := FromJSON(fastcodec.DeleteTopics, 1, []byte(body))
 		if err != nil {

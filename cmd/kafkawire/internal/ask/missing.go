@@ -169,6 +169,18 @@ func matchesNothing(key fastcodec.APIKey, version int16, field *schema.Field, v 
 	return field.Selects || !isChange(key) && field.Usual != `[]` && namesSubject(field, version)
 }
 
+// changesNothing reports whether v leaves the only list of a change empty. o is the whole request.
+func changesNothing(key fastcodec.APIKey, version int16, field *schema.Field, v jsonline.Value, o object) bool {
+	switch key {
+	case fastcodec.CreateDelegationToken, // a token needs no renewers
+		fastcodec.ShareAcknowledge, // it can close a session
+		fastcodec.Produce:          // it shows whether a broker takes the version
+		return false
+	}
+	isOtherList := func(f *schema.Field) bool { return f != field && f.Array && f.Versions.Has(version) }
+	return isChange(key) && v.IsArray() && v.Len() == 0 && isRequired(key, version, field, o) && !slices.ContainsFunc(o.Fields, isOtherList)
+}
+
 // isNeedless reports whether another field of o takes the place of the field with a name.
 func isNeedless(key fastcodec.APIKey, name string, o object) bool {
 	switch key {

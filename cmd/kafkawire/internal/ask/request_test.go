@@ -65,7 +65,7 @@ var bodies = []struct {
 	{fastcodec.Produce, 13, `{"topicData":[],"unknownTags":[{"tag":9,"data":""}]}`, "chose v13"},
 	{fastcodec.DeleteTopics, 6, `{"topicNames":["a"]}`, "chose v5"},
 	{fastcodec.DeleteTopics, 6, `{"topicNames":["a"],"topics":[{"name":"b"}]}`, "topicNames: not in this version"},
-	{fastcodec.CreateTopics, 0, `{"topics":[],"validateOnly":true}`, "validateOnly: not in this version"},
+	{fastcodec.CreateTopics, 0, `{"topics":[{"name":"t","numPartitions":1,"replicationFactor":1}],"validateOnly":true}`, "validateOnly: not in this version"},
 	{fastcodec.Fetch, 3, `{"isolationLevel":1,"topics":[{"topic":"t","partitions":[{"partition":0}]}]}`, "isolationLevel: not in this version"},
 	{fastcodec.Fetch, 11, `{"replicaState":{"replicaId":-1},"sessionId":1}`, "chose v11"},
 	{fastcodec.ListOffsets, 9, `{"topics":[{"partitions":[{"partition":0}]}]}`, `"topics[0].partitions[0].partition"; the nearest is "partitionIndex"`},
