@@ -11,7 +11,9 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/saslauthenticate"
 	"github.com/kafkawire/kafkawire/fastcodec/api/saslhandshake"
+	"github.com/kafkawire/kafkawire/fastcodec/client"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy"
+	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
 )
 
 // These clients know the port for a broker from before the Server's start. A producer with acks 0 sends
@@ -104,6 +106,24 @@ func TestNoLoginSucceedsAtAStandIn(t *testing.T) {
 			r.Fatalf("got %v, want a reset", err)
 		}
 	})
+}
+
+// Without a login, ApiVersions is all that precedes records with acks 0. Broker 2 is down, and broker 1 is slow to name it.
+func TestNoAPIVersionsSucceedsAtTheWrongBroker(t *testing.T) {
+	for name, known := range map[string]map[int32]string{"unknown": nil, "known": {2: brokerAt(2)}} {
+		runAs(t, name, func(r *rig) {
+			r.broker.Answer = func(brokertest.Request) fastcodec.Appender {
+				time.Sleep(time.Minute)
+				return nil
+			}
+			r.startBrokers(1)
+			r.startServer(proxy.ServerOptions{Brokers: known})
+			_, err := client.Dial(r.Context(), portFor(2), client.Options{DialFunc: r.Dial})
+			if !errors.Is(err, syscall.ECONNRESET) {
+				r.Fatalf("got %v, want a reset", err)
+			}
+		})
+	}
 }
 
 // Broker 3 has left the cluster, and the client knows no other port.
