@@ -20,7 +20,10 @@
 // to deny or mask, they get no more than Kafka's ACLs would give them. Scripted cases pin each known
 // detour. Three small models check that edits and refusals neither lose records nor reorder them.
 //
-// In the first model, a seed fixes the input but not the timing, so repeat one that has failed:
+// A simulation runs the same clients directly and through a Server, while brokers pause, processes
+// restart and strangers come. No healthy client may lose a connection, a record or over 30 seconds to the proxy.
+//
+// A seed fixes the input but not the order of goroutines, so repeat one that has failed:
 //
 //	go test ./fastcodec/proxy/internal/modeltest -seed 17 -seeds 1 -count 50
 package modeltest
