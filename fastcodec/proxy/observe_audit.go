@@ -31,7 +31,12 @@ func newNameList(packed []byte) *nameList {
 }
 
 // size returns about how much memory l takes.
-func (l *nameList) size() int { return cap(l.packed) + 2*keySize }
+func (l *nameList) size() int {
+	if len(l.packed) == 0 {
+		return 0
+	}
+	return cap(l.packed) + 2*keySize
+}
 
 // appendName appends the Entity, Match and Type of n, a 0 or else a 1 and its id, and its Text.
 func appendName(b []byte, n *layout.Name) []byte {
@@ -128,20 +133,17 @@ func (a *auditor) size() int {
 	return a.kept
 }
 
-// A namesPlace says where the names of a request are counted.
-type namesPlace uint8
-
-const (
-	uncounted namesPlace = iota // the request isn't in flight
-	inSession
-	inAuditor
-	audited // there was no room, so Audit has had them already
-)
+// keptNames are the names of one request, until Audit gets them.
+type keptNames struct {
+	list  *nameList // nil once Audit has had them
+	inSum bool      // they count in auditor.kept, and not in sessionNames.size
+}
 
 // sessionNames is what a Session keeps for Options.Audit.
 type sessionNames struct {
-	size    int       // of the lists that count as inSession
-	refused *nameList // of the request that ends the connection, or nil
+	size int // of the lists that count towards ownNames
+	// undecided is the request that the chain has got, until it is forwarded or answered. Its rule is then 0.
+	undecided entry
 }
 
 var nameBuffers = sync.Pool{New: func() any { return new([]byte) }}
@@ -165,55 +167,66 @@ func (q *clientFrame) readNames() (_ *nameList, err error) {
 	return q.session.proxy.auditor.list(packed), err
 }
 
-// audit notes the names of a request that the chain has decided on. It refuses one that can't be read,
+// audit notes the names of a request before the chain gets it. It refuses one that can't be read,
 // since a broker might find names in it that the log lacks.
-func (q *clientFrame) audit() bool {
-	if q.session.proxy.auditor == nil {
-		return true
-	}
-	var err error
-	q.names, err = q.readNames()
-	return q.check(err)
-}
+func (q *clientFrame) audit() bool { return q.check(q.keepNames()) }
 
-// auditRefused notes the names of a request that ends the connection, if there was memory to read it.
-func (q *clientFrame) auditRefused() {
-	if q.session.proxy.auditor != nil && q.reserved {
-		q.session.names.refused, _ = q.readNames()
-	}
-}
-
-// keepNames counts the names of a request that has joined the queue. If there is no room, Audit gets
-// them at once. So nobody waits for that memory, or loses a connection for it.
-func (s *Session) keepNames(e *entry) {
-	switch l := e.names; {
-	case l == noNames:
-	case s.names.size+l.size() <= ownNames:
-		s.names.size += l.size()
-		e.namesPlace = inSession
-	case s.proxy.auditor.keep(l, e.key()):
-		e.namesPlace = inAuditor
-	default:
-		e.names, e.namesPlace = nil, audited
-		x := s.exchange(e, 0, nil)
-		s.complete(&x)
-		s.proxy.auditor.audit(x, l.all)
-	}
-}
-
-// takeNames returns the names of a request that has left the queue, or nil if Audit isn't to be called.
-func (s *Session) takeNames(e *entry) *nameList {
-	l := e.names
-	e.names = nil // or its place in the queue would keep them
-	switch {
-	case s.proxy.auditor == nil || e.namesPlace == audited:
+// keepNames makes q the undecided request, unless it is already, or there was no memory to read it.
+// If there is no room for its names, Audit gets them at once. So nobody waits for that memory, or loses a connection for it.
+func (q *clientFrame) keepNames() error {
+	s, a := q.session, q.session.proxy.auditor
+	if a == nil || !q.reserved || s.names.undecided.rule != 0 {
 		return nil
-	case l == nil:
-		return noNames
-	case e.namesPlace == inSession:
-		s.names.size -= l.size()
-	case e.namesPlace == inAuditor:
-		s.proxy.auditor.release(l)
 	}
-	return l
+	list, err := q.readNames()
+	s.names.undecided = q.entry
+	switch names := &s.names.undecided.names; {
+	case list.size() <= ownNames-s.names.size:
+		s.names.size += list.size()
+		*names = keptNames{list: list}
+	case a.keep(list, q.key()):
+		*names = keptNames{list: list, inSum: true}
+	default:
+		s.audit(s.exchange(&q.entry, 0, nil), list)
+	}
+	return err
+}
+
+// decided returns the entry of a request that is forwarded or answered, with its names.
+func (q *clientFrame) decided() *entry {
+	if q.session.proxy.auditor == nil {
+		return &q.entry
+	}
+	q.names, q.reserved = keptNames{list: noNames}, false
+	if n := &q.session.names; n.undecided.rule != 0 {
+		q.names, n.undecided = n.undecided.names, entry{}
+	}
+	return &q.entry
+}
+
+// auditUndecided gives Audit the request that was paused or refused when the connection ended, if there is one.
+func (s *Session) auditUndecided(cause error) {
+	e := s.names.undecided
+	s.names.undecided = entry{}
+	s.audit(s.exchange(&e, 0, cause), s.takeNames(&e))
+}
+
+// takeNames removes the names from a request, and returns them. The result is nil if Audit isn't to be called.
+func (s *Session) takeNames(e *entry) *nameList {
+	names := e.names
+	e.names = keptNames{}
+	if names.inSum {
+		s.proxy.auditor.release(names.list)
+	} else if names.list != nil {
+		s.names.size -= names.list.size()
+	}
+	return names.list
+}
+
+// audit calls Options.Audit, unless names is nil.
+func (s *Session) audit(x Exchange, names *nameList) {
+	if names != nil {
+		s.complete(&x)
+		s.proxy.auditor.audit(x, names.all)
+	}
 }
