@@ -10,7 +10,10 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec/client"
 	"github.com/kafkawire/kafkawire/fastcodec/client/scram"
@@ -185,7 +188,7 @@ func TestMaskOfALargeBatchStaysBelowTheCeiling(t *testing.T) {
 		ceiling   int64
 	}{{records.Zstd, 1, 700}, {records.Zstd, 8, ceiling}, {records.Gzip, 4, ceiling}, {records.LZ4, 4, ceiling}, {records.Snappy, 4, ceiling}} {
 		t.Run(fmt.Sprint(test.codec, "/", test.consumers), func(t *testing.T) {
-			batch := repetitiveBatch(test.codec, 240)
+			batch := repetitiveBatch(test.codec, 240, 1<<20)
 			p := startGuarded(t, setup{Mask: true, batch: batch, ceiling: test.ceiling})
 			p.serve(t, test.consumers, test.consumers, func(c net.Conn) error {
 				for range 8 / test.consumers {
@@ -198,4 +201,33 @@ func TestMaskOfALargeBatchStaysBelowTheCeiling(t *testing.T) {
 			p.wantBounded(t)
 		})
 	}
+}
+
+// The proxy runs for a twenty-fifth of the time, so its record function takes seconds for each response.
+func TestStarvedProxyEndsNoConnection(t *testing.T) {
+	testenv.Load(t)
+	p := startGuarded(t, setup{Mask: true, Held: 32 << 20, batch: repetitiveBatch(records.None, 60_000, 8)})
+	var consumers []net.Conn
+	p.serve(t, 60, 1, func(c net.Conn) error { // beforehand, since DialTimeout applies to a starved proxy too
+		consumers = append(consumers, c)
+		return asks(beat)(c)
+	})
+	var starving, fetching sync.WaitGroup
+	t.Cleanup(starving.Wait)
+	starving.Go(func() {
+		for t.Context().Err() == nil {
+			syscall.Kill(p.pid, syscall.SIGSTOP)
+			time.Sleep(1500 * time.Millisecond)
+			syscall.Kill(p.pid, syscall.SIGCONT)
+			time.Sleep(60 * time.Millisecond)
+		}
+	})
+	for _, c := range consumers {
+		fetching.Go(func() {
+			if _, err := ask(c, fetchOf(1)); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	fetching.Wait()
 }

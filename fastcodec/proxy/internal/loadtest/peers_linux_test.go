@@ -200,7 +200,7 @@ func (p *process) send(t *testing.T, floods ...flood) {
 
 // ask sends a frame, and returns the size of its response.
 func ask(c net.Conn, frame []byte) (int64, error) {
-	c.SetDeadline(time.Now().Add(time.Minute))
+	c.SetDeadline(time.Now().Add(3 * time.Minute))
 	if _, err := c.Write(frame); err != nil {
 		return 0, err
 	}

@@ -43,6 +43,7 @@ type setup struct {
 	TLS    bool   // on both sides
 	Login  bool   // by SCRAM-SHA-256, with any name and the password
 	Mask   bool   // it replaces the keys of fetched records
+	Held   int    // if it isn't the default
 
 	memoryLimit string // GOMEMLIMIT
 	ceiling     int64  // in MiB, if it isn't the usual one
@@ -70,6 +71,7 @@ func serveGuarded(s setup) {
 	names := rewrite.Prefix(prefix)
 	o := proxy.ServerOptions{Listen: "127.0.0.1:0", Bootstrap: []string{s.Broker}}
 	o.Edits, o.Handler = rewrite.Edits{Topics: names, Groups: names, Transactions: names}, proxy.Permit(allows)
+	o.Limits.Held = s.Held
 	if s.TLS {
 		o.TLS, o.DialFunc = serverTLS(), (&tls.Dialer{Config: clientTLS}).DialContext
 	}

@@ -96,13 +96,13 @@ func longNames() []byte {
 	return must(fastcodec.AppendRequest(nil, &h, &heartbeat.RequestData{GroupID: name}))
 }
 
-// repetitiveBatch returns a batch of n equal records of 1 MiB.
-func repetitiveBatch(codec records.Codec, n int) []byte {
+// repetitiveBatch returns a batch of n equal records, whose values have the given size.
+func repetitiveBatch(codec records.Codec, n, size int) []byte {
 	var b records.Builder
 	h := records.NewBatchHeader()
 	h.Attributes = h.Attributes.WithCodec(codec)
 	b.Begin(h)
-	value := bytes.Repeat([]byte(`{"card":"none","note":"is paid"}`), 1<<15)
+	value := bytes.Repeat([]byte(`{"card":"none","note":"is paid"}`), size/32+1)[:size]
 	for range n {
 		b.Append(1, []byte("key"), value)
 	}
