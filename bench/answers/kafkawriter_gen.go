@@ -168,6 +168,24 @@ func append_metadataAnswer_Brokers_v0(b []byte, all []broker) []byte {
 func append_metadataAnswer_Topics_Partitions_v0(b []byte, all []partition) []byte {
 	for i := range all {
 		x := &all[i]
+		idsReplicaNodes := x.Replicas
+		idsIsrNodes := x.ISR
+		if len(idsReplicaNodes) == 3 && len(idsIsrNodes) == 3 {
+			var w []byte
+			b, w = kwExtend(b, 42)
+			binary.BigEndian.PutUint16(w[0:2], uint16(x.Code))
+			binary.BigEndian.PutUint32(w[2:6], uint32(x.ID))
+			binary.BigEndian.PutUint32(w[6:10], uint32(x.Leader))
+			binary.BigEndian.PutUint32(w[10:14], 3) // the count
+			binary.BigEndian.PutUint32(w[14:18], uint32(idsReplicaNodes[0]))
+			binary.BigEndian.PutUint32(w[18:22], uint32(idsReplicaNodes[1]))
+			binary.BigEndian.PutUint32(w[22:26], uint32(idsReplicaNodes[2]))
+			binary.BigEndian.PutUint32(w[26:30], 3) // the count
+			binary.BigEndian.PutUint32(w[30:34], uint32(idsIsrNodes[0]))
+			binary.BigEndian.PutUint32(w[34:38], uint32(idsIsrNodes[1]))
+			binary.BigEndian.PutUint32(w[38:42], uint32(idsIsrNodes[2]))
+			continue
+		}
 		var w []byte
 		b, w = kwExtend(b, 10)
 		binary.BigEndian.PutUint16(w[0:2], uint16(x.Code))
@@ -403,6 +421,25 @@ func append_metadataAnswer_v3(b []byte, x *metadataAnswer) []byte {
 func append_metadataAnswer_Topics_Partitions_v5(b []byte, all []partition) []byte {
 	for i := range all {
 		x := &all[i]
+		idsReplicaNodes := x.Replicas
+		idsIsrNodes := x.ISR
+		if len(idsReplicaNodes) == 3 && len(idsIsrNodes) == 3 {
+			var w []byte
+			b, w = kwExtend(b, 46)
+			binary.BigEndian.PutUint16(w[0:2], uint16(x.Code))
+			binary.BigEndian.PutUint32(w[2:6], uint32(x.ID))
+			binary.BigEndian.PutUint32(w[6:10], uint32(x.Leader))
+			binary.BigEndian.PutUint32(w[10:14], 3) // the count
+			binary.BigEndian.PutUint32(w[14:18], uint32(idsReplicaNodes[0]))
+			binary.BigEndian.PutUint32(w[18:22], uint32(idsReplicaNodes[1]))
+			binary.BigEndian.PutUint32(w[22:26], uint32(idsReplicaNodes[2]))
+			binary.BigEndian.PutUint32(w[26:30], 3) // the count
+			binary.BigEndian.PutUint32(w[30:34], uint32(idsIsrNodes[0]))
+			binary.BigEndian.PutUint32(w[34:38], uint32(idsIsrNodes[1]))
+			binary.BigEndian.PutUint32(w[38:42], uint32(idsIsrNodes[2]))
+			binary.BigEndian.PutUint32(w[42:46], 0) // OfflineReplicas is empty
+			continue
+		}
 		var w []byte
 		b, w = kwExtend(b, 10)
 		binary.BigEndian.PutUint16(w[0:2], uint16(x.Code))
@@ -503,6 +540,26 @@ func append_metadataAnswer_v5(b []byte, x *metadataAnswer) []byte {
 func append_metadataAnswer_Topics_Partitions_v7(b []byte, all []partition) []byte {
 	for i := range all {
 		x := &all[i]
+		idsReplicaNodes := x.Replicas
+		idsIsrNodes := x.ISR
+		if len(idsReplicaNodes) == 3 && len(idsIsrNodes) == 3 {
+			var w []byte
+			b, w = kwExtend(b, 50)
+			binary.BigEndian.PutUint16(w[0:2], uint16(x.Code))
+			binary.BigEndian.PutUint32(w[2:6], uint32(x.ID))
+			binary.BigEndian.PutUint32(w[6:10], uint32(x.Leader))
+			binary.BigEndian.PutUint32(w[10:14], uint32(x.Epoch))
+			binary.BigEndian.PutUint32(w[14:18], 3) // the count
+			binary.BigEndian.PutUint32(w[18:22], uint32(idsReplicaNodes[0]))
+			binary.BigEndian.PutUint32(w[22:26], uint32(idsReplicaNodes[1]))
+			binary.BigEndian.PutUint32(w[26:30], uint32(idsReplicaNodes[2]))
+			binary.BigEndian.PutUint32(w[30:34], 3) // the count
+			binary.BigEndian.PutUint32(w[34:38], uint32(idsIsrNodes[0]))
+			binary.BigEndian.PutUint32(w[38:42], uint32(idsIsrNodes[1]))
+			binary.BigEndian.PutUint32(w[42:46], uint32(idsIsrNodes[2]))
+			binary.BigEndian.PutUint32(w[46:50], 0) // OfflineReplicas is empty
+			continue
+		}
 		var w []byte
 		b, w = kwExtend(b, 14)
 		binary.BigEndian.PutUint16(w[0:2], uint16(x.Code))
@@ -683,6 +740,27 @@ func append_metadataAnswer_Brokers_v9(b []byte, all []broker) []byte {
 func append_metadataAnswer_Topics_Partitions_v9(b []byte, all []partition) []byte {
 	for i := range all {
 		x := &all[i]
+		idsReplicaNodes := x.Replicas
+		idsIsrNodes := x.ISR
+		if len(idsReplicaNodes) == 3 && len(idsIsrNodes) == 3 {
+			var w []byte
+			b, w = kwExtend(b, 42)
+			binary.BigEndian.PutUint16(w[0:2], uint16(x.Code))
+			binary.BigEndian.PutUint32(w[2:6], uint32(x.ID))
+			binary.BigEndian.PutUint32(w[6:10], uint32(x.Leader))
+			binary.BigEndian.PutUint32(w[10:14], uint32(x.Epoch))
+			w[14] = 4 // the count
+			binary.BigEndian.PutUint32(w[15:19], uint32(idsReplicaNodes[0]))
+			binary.BigEndian.PutUint32(w[19:23], uint32(idsReplicaNodes[1]))
+			binary.BigEndian.PutUint32(w[23:27], uint32(idsReplicaNodes[2]))
+			w[27] = 4 // the count
+			binary.BigEndian.PutUint32(w[28:32], uint32(idsIsrNodes[0]))
+			binary.BigEndian.PutUint32(w[32:36], uint32(idsIsrNodes[1]))
+			binary.BigEndian.PutUint32(w[36:40], uint32(idsIsrNodes[2]))
+			w[40] = 1 // OfflineReplicas is empty
+			w[41] = 0 // no tagged fields
+			continue
+		}
 		var w []byte
 		b, w = kwExtend(b, 14)
 		binary.BigEndian.PutUint16(w[0:2], uint16(x.Code))
@@ -2175,6 +2253,15 @@ func fill_produceAnswer_Topics_Partitions(d *produce.ResponsePartitionData, x *p
 func append_fetchAnswer_Topics_Partitions_v0(b []byte, all []fetched) []byte {
 	for i := range all {
 		x := &all[i]
+		if len(x.Records) == 0 {
+			var w []byte
+			b, w = kwExtend(b, 18)
+			binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
+			binary.BigEndian.PutUint16(w[4:6], uint16(x.Code))
+			binary.BigEndian.PutUint64(w[6:14], uint64(x.End))
+			binary.BigEndian.PutUint32(w[14:18], 0) // Records is empty
+			continue
+		}
 		var w []byte
 		b, w = kwExtend(b, 18)
 		binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
@@ -2276,6 +2363,17 @@ func append_fetchAnswer_v1(b []byte, x *fetchAnswer) []byte {
 func append_fetchAnswer_Topics_Partitions_v4(b []byte, all []fetched) []byte {
 	for i := range all {
 		x := &all[i]
+		if len(x.Records) == 0 {
+			var w []byte
+			b, w = kwExtend(b, 30)
+			binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
+			binary.BigEndian.PutUint16(w[4:6], uint16(x.Code))
+			binary.BigEndian.PutUint64(w[6:14], uint64(x.End))
+			binary.BigEndian.PutUint64(w[14:22], uint64(x.End))
+			binary.BigEndian.PutUint32(w[22:26], 0) // AbortedTransactions is empty
+			binary.BigEndian.PutUint32(w[26:30], 0) // Records is empty
+			continue
+		}
 		var w []byte
 		b, w = kwExtend(b, 30)
 		binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
@@ -2347,6 +2445,18 @@ func append_fetchAnswer_v4(b []byte, x *fetchAnswer) []byte {
 func append_fetchAnswer_Topics_Partitions_v5(b []byte, all []fetched) []byte {
 	for i := range all {
 		x := &all[i]
+		if len(x.Records) == 0 {
+			var w []byte
+			b, w = kwExtend(b, 38)
+			binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
+			binary.BigEndian.PutUint16(w[4:6], uint16(x.Code))
+			binary.BigEndian.PutUint64(w[6:14], uint64(x.End))
+			binary.BigEndian.PutUint64(w[14:22], uint64(x.End))
+			binary.BigEndian.PutUint64(w[22:30], uint64(x.Start))
+			binary.BigEndian.PutUint32(w[30:34], 0) // AbortedTransactions is empty
+			binary.BigEndian.PutUint32(w[34:38], 0) // Records is empty
+			continue
+		}
 		var w []byte
 		b, w = kwExtend(b, 38)
 		binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
@@ -2437,6 +2547,19 @@ func append_fetchAnswer_v7(b []byte, x *fetchAnswer) []byte {
 func append_fetchAnswer_Topics_Partitions_v11(b []byte, all []fetched) []byte {
 	for i := range all {
 		x := &all[i]
+		if len(x.Records) == 0 {
+			var w []byte
+			b, w = kwExtend(b, 42)
+			binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
+			binary.BigEndian.PutUint16(w[4:6], uint16(x.Code))
+			binary.BigEndian.PutUint64(w[6:14], uint64(x.End))
+			binary.BigEndian.PutUint64(w[14:22], uint64(x.End))
+			binary.BigEndian.PutUint64(w[22:30], uint64(x.Start))
+			binary.BigEndian.PutUint32(w[30:34], 0)          // AbortedTransactions is empty
+			binary.BigEndian.PutUint32(w[34:38], 0xffffffff) // PreferredReadReplica
+			binary.BigEndian.PutUint32(w[38:42], 0)          // Records is empty
+			continue
+		}
 		var w []byte
 		b, w = kwExtend(b, 42)
 		binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
@@ -2495,6 +2618,20 @@ func append_fetchAnswer_v11(b []byte, x *fetchAnswer) []byte {
 func append_fetchAnswer_Topics_Partitions_v12(b []byte, all []fetched) []byte {
 	for i := range all {
 		x := &all[i]
+		if len(x.Records) == 0 {
+			var w []byte
+			b, w = kwExtend(b, 37)
+			binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
+			binary.BigEndian.PutUint16(w[4:6], uint16(x.Code))
+			binary.BigEndian.PutUint64(w[6:14], uint64(x.End))
+			binary.BigEndian.PutUint64(w[14:22], uint64(x.End))
+			binary.BigEndian.PutUint64(w[22:30], uint64(x.Start))
+			w[30] = 1                                        // AbortedTransactions is empty
+			binary.BigEndian.PutUint32(w[31:35], 0xffffffff) // PreferredReadReplica
+			w[35] = 1                                        // Records is empty
+			w[36] = 0                                        // no tagged fields
+			continue
+		}
 		var w []byte
 		b, w = kwExtend(b, 36)
 		binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))

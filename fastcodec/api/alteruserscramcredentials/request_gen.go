@@ -262,8 +262,8 @@ func parseRequestUpsertionFlexible(m *view.Core, off, n int, at uint32) int {
 		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[2], off = uint32(off+1), off+int(b[off])
 			s[3] = uint32(off)
-		} else if n := view.TwoByte(b, off); n > 0 && n < len(b)-off {
-			s[2], off = uint32(off+2), off+1+n
+		} else if n, size := view.ShortVarint(b, off); n > 0 && size+n-1 <= len(b)-off {
+			s[2], off = uint32(off+size), off+size+n-1
 			s[3] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactBytes, "Salt", i); off < 0 {
 			return -1
@@ -271,8 +271,8 @@ func parseRequestUpsertionFlexible(m *view.Core, off, n int, at uint32) int {
 		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 			s[4], off = uint32(off+1), off+int(b[off])
 			s[5] = uint32(off)
-		} else if n := view.TwoByte(b, off); n > 0 && n < len(b)-off {
-			s[4], off = uint32(off+2), off+1+n
+		} else if n, size := view.ShortVarint(b, off); n > 0 && size+n-1 <= len(b)-off {
+			s[4], off = uint32(off+size), off+size+n-1
 			s[5] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[4:6]), off, fault.CompactBytes, "SaltedPassword", i); off < 0 {
 			return -1

@@ -79,8 +79,8 @@ func parseResponseFlexible(m *view.Core, s *[2]uint32) int {
 	} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 		s[0], off = uint32(off+1), off+int(b[off])
 		s[1] = uint32(off)
-	} else if n := view.TwoByte(b, off); n > 0 && n < len(b)-off {
-		s[0], off = uint32(off+2), off+1+n
+	} else if n, size := view.ShortVarint(b, off); n > 0 && size+n-1 <= len(b)-off {
+		s[0], off = uint32(off+size), off+size+n-1
 		s[1] = uint32(off)
 	} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactBytesNullable, "ResponseData", -1); off < 0 {
 		return -1

@@ -513,8 +513,8 @@ func parseResponsePartitionFlexible(m *view.Core, off, n int, at uint32) int {
 			} else if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 				s[6], off = uint32(off+1), off+int(b[off])
 				s[7] = uint32(off)
-			} else if n := view.TwoByte(b, off); n > 0 && n < len(b)-off {
-				s[6], off = uint32(off+2), off+1+n
+			} else if n, size := view.ShortVarint(b, off); n > 0 && size+n-1 <= len(b)-off {
+				s[6], off = uint32(off+size), off+size+n-1
 				s[7] = uint32(off)
 			} else if off = m.Span((*[2]uint32)(s[6:8]), off, fault.CompactBytesNullable, "Records", i); off < 0 {
 				return -1
@@ -523,8 +523,8 @@ func parseResponsePartitionFlexible(m *view.Core, off, n int, at uint32) int {
 			if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
 				s[6], off = uint32(off+1), off+int(b[off])
 				s[7] = uint32(off)
-			} else if n := view.TwoByte(b, off); n > 0 && n < len(b)-off {
-				s[6], off = uint32(off+2), off+1+n
+			} else if n, size := view.ShortVarint(b, off); n > 0 && size+n-1 <= len(b)-off {
+				s[6], off = uint32(off+size), off+size+n-1
 				s[7] = uint32(off)
 			} else if off = m.Span((*[2]uint32)(s[6:8]), off, fault.CompactBytes, "Records", i); off < 0 {
 				return -1
