@@ -3,6 +3,8 @@
 package proxy
 
 import (
+	"cmp"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"maps"
@@ -89,7 +91,10 @@ func (x *identity) look() (accepted, claimed Principal) {
 func (x *identity) claim(who sasl.Principal, isHandshake bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.claimed, x.seen = Principal(who), x.seen && !isHandshake
+	if isHandshake || x.claimed.Name == "" { // later steps show the name that a Handler has put in
+		x.claimed = Principal(who)
+	}
+	x.seen = x.seen && !isHandshake
 }
 
 // accept notes the result of a login or a TLS handshake. If Disconnect has passed the connection
@@ -101,6 +106,24 @@ func (x *identity) accept(who Principal, logins int) {
 		x.bar(errDisconnected)
 	}
 	x.accepted, x.claimed, x.logins = who, Principal{}, logins
+}
+
+// identify waits for the first bytes of a request, and notes the name in the client's certificate. It does that
+// as soon as the handshake is complete, so that only a Disconnect during the handshake has to bar the client.
+func (c *conn) identify() error {
+	s := &c.session
+	note := sync.OnceValue(func() error {
+		err := s.checkCertificate()
+		s.identity.accept(s.RawPrincipal(), 0)
+		return err
+	})
+	if secure, ok := c.client.(*tls.Conn); ok && secure.ConnectionState().HandshakeComplete {
+		note()
+	}
+	if err := c.first(); err != nil {
+		return err
+	}
+	return cmp.Or(note(), s.identity.err())
 }
 
 // checkIdentity follows each call of the session. It returns an error if the call's output must not be written.

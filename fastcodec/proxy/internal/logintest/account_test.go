@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/client"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
@@ -271,4 +272,80 @@ func TestAccountAfterAWaitForMemory(t *testing.T) {
 		time.Sleep(session)
 		r.want(&r.events, 10, "orders")
 	})
+}
+
+// A consumer takes 3 s for a large response, and has sent a request behind its Fetch.
+func TestRequestWaitsWhileTheBrokerWritesALargeResponse(t *testing.T) {
+	for _, name := range []string{"no account", "account"} {
+		runAs(t, name, func(r *rig) {
+			r.broker.Answer = func(req brokertest.Request) fastcodec.Appender {
+				if req.Key() != fastcodec.Fetch {
+					return nil
+				}
+				resp := fetch.NewResponseData()
+				resp.AddPartition([]byte("orders"), fastcodec.UUID{}, 0).Records = make([]byte, 4<<20)
+				return &resp
+			}
+			var w *wire
+			if name == "account" {
+				w = r.startWithAccount(proxy.Options{})
+			} else {
+				r.start(proxy.Options{})
+				w = r.connect(portFor(1))
+			}
+			r.must(w.produce())
+			time.Sleep(session * 3 / 4)
+			w.Write(append(w.frame(12, fetchFor(0)), w.frame(9, orders(0, 1))...))
+			time.Sleep(3 * time.Second)
+			_, err := w.read()
+			r.must(err)
+			r.must(w.produce())
+			r.want(&r.events, 3, "orders")
+		})
+	}
+}
+
+// The broker takes 2.5 s to check a token, and then grants 3 s.
+func TestSlowLoginWithAShortSessionIsNotRepeatedForEver(t *testing.T) {
+	run(t, func(r *rig) {
+		r.broker.Mechanism, r.broker.LifetimeMs = "PLAIN", 3000
+		r.broker.Token = func(token string) (string, error) {
+			time.Sleep(2500 * time.Millisecond)
+			return r.checkToken(token)
+		}
+		r.startBrokers(1)
+		c, err := r.account().DialContext(context.Background(), "tcp", brokerAt(1))
+		r.must(err)
+		c.SetDeadline(time.Time{})
+		r.must(r.wireOn(c).produce())
+		r.serveConns(func(ctx context.Context) (net.Conn, error) { return r.account().DialContext(ctx, "tcp", brokerAt(1)) })
+		w := r.connect(front)
+		w.put(9, orders(-1, 1))
+		time.Sleep(time.Minute)
+		r.want(&r.events, 2, "orders")
+	})
+}
+
+// Two Fetches are in flight, as some clients send them.
+func TestShutdownGivesUpAFetchThatWaitsForAnother(t *testing.T) {
+	for _, name := range []string{"no account", "account"} {
+		runAs(t, name, func(r *rig) {
+			var w *wire
+			if name == "account" {
+				w = r.startWithAccount(proxy.Options{})
+			} else {
+				r.start(proxy.Options{})
+				w = r.connect(portFor(1))
+			}
+			w.Write(append(w.frame(12, fetchFor(time.Minute)), w.frame(12, fetchFor(time.Minute))...))
+			time.Sleep(time.Second)
+			ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+			defer cancel()
+			began := time.Now()
+			err := r.server.Shutdown(ctx)
+			if time.Since(began) > 3*time.Second || err != nil {
+				r.Errorf("Shutdown returned %v after %v", err, time.Since(began))
+			}
+		})
+	}
 }

@@ -1,10 +1,12 @@
 package logintest
 
 import (
+	"bytes"
 	"crypto/tls"
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/saslauthenticate"
@@ -119,4 +121,49 @@ func TestDisconnectByCertificate(t *testing.T) {
 			}
 		})
 	}
+}
+
+// alice's handshake ended a minute before bob is removed.
+func TestDisconnectSeesACertificateBeforeTheFirstRequest(t *testing.T) {
+	for _, removed := range []string{"CN=bob", "CN=alice"} {
+		runAs(t, removed, func(r *rig) {
+			config := brokertest.TLS(r.T, "alice")
+			server := config.Clone()
+			server.ClientCAs, server.ClientAuth = config.RootCAs, tls.RequireAndVerifyClientCert
+			r.startBrokers(1, 2)
+			r.startServer(proxy.ServerOptions{TLS: server})
+			config.ServerName = "alice"
+			secure := tls.Client(r.connect(front).Conn, config)
+			r.must(secure.Handshake())
+			w := r.wireOn(secure)
+			time.Sleep(time.Minute)
+			n := r.disconnect(removed)
+			time.Sleep(time.Minute)
+			err := w.produce()
+			if (err != nil) != (removed == "CN=alice") || (n == 1) != (removed == "CN=alice") {
+				r.Errorf("Disconnect = %d, produce: %v", n, err)
+			}
+		})
+	}
+}
+
+// Disconnect comes between the two steps of a SCRAM login that a Handler renames.
+func TestDisconnectEndsALoginThatAHandlerHasRenamed(t *testing.T) {
+	run(t, func(r *rig) {
+		r.useMechanism("SCRAM-SHA-256")
+		var names list
+		renames := onRequest(fastcodec.SaslAuthenticate, func(req *proxy.Request) {
+			if bytes.Contains(req.Body(), []byte("n=alias")) {
+				req.Replace(&saslauthenticate.RequestData{AuthBytes: []byte("n,,n=alice,r=a")})
+			}
+		})
+		r.start(proxy.Options{SASL: true, Handler: proxy.Chain(renames, producers(&names))})
+		w := r.connect(front)
+		r.must(w.tryLogin(1, "SCRAM-SHA-256", "n,,n=alias,r=a"))
+		n := r.disconnect("alice")
+		w.step(1, &saslauthenticate.RequestData{AuthBytes: []byte("c=biws,r=ab,p=cA==")})
+		if w.produce() == nil {
+			r.Error("Disconnect returned", n, "and this user produces:", names.with(""))
+		}
+	})
 }
