@@ -222,3 +222,43 @@ func TestEnlargedBatchWithoutAcksArrivesOrIsLogged(t *testing.T) {
 		}
 	}
 }
+
+func replacingProduce(f func(*produce.RequestData)) *Handler {
+	return handle(fastcodec.Produce, func(r *Request) {
+		var v produce.Request
+		var d produce.RequestData
+		r.Parse(&v)
+		v.BorrowTo(&d)
+		f(&d)
+		r.Replace(&d)
+	})
+}
+
+func TestEnlargedBatchIsSplitAfterAHandlerHasMovedIt(t *testing.T) {
+	pad := func() *Handler {
+		return handle(fastcodec.Produce, func(r *Request) { r.EditRecords(paddingWith(200)) })
+	}
+	batch := numberedBatch(t, records.None, 950, 1000)
+	for name, o := range map[string]Options{
+		"alone":           {Handler: pad()},
+		"other partition": {Handler: Chain(pad(), replacingProduce(func(d *produce.RequestData) { d.Topics[0].Partitions[0].Partition = 3 }))},
+		"other topic, then Edits": {Handler: Chain(pad(), replacingProduce(func(d *produce.RequestData) { d.Topics[0].Topic = []byte("x") })),
+			Edits: rewrite.Edits{Records: rewrite.Records{Request: paddingWith(200)}}},
+	} {
+		count := 0
+		for _, q := range sendWithoutAcks(t, o, 12, ownTopic, batch) {
+			var view produce.Request
+			q.check(view.Parse(q.body, q.version))
+			for p := range view.Partitions() {
+				piece, err := records.ParseBatch(p.Records())
+				if err != nil || piece.Size() > len(batch) {
+					t.Fatalf("%s: the producer sent %d bytes, and a piece has %d: %v", name, len(batch), len(p.Records()), err)
+				}
+				count += int(piece.Count())
+			}
+		}
+		if count != 950 {
+			t.Errorf("%s: the broker got %d records", name, count)
+		}
+	}
+}

@@ -4,9 +4,12 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"hash/crc32"
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/klauspost/compress/s2"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
@@ -162,5 +165,24 @@ func TestSplittingAllocatesNothing(t *testing.T) {
 	n := testenv.Allocations(5, func() { out, _, err = r.Request(out[:0], frame, nil) })
 	if pieces := len(piecesIn(t, out, 0)["a.orders/0"]); n != 0 || err != nil || pieces != 2 {
 		t.Errorf("%d allocations for %d pieces, %v", n, pieces, err)
+	}
+}
+
+func TestPiecesKeepRawSnappy(t *testing.T) {
+	plain := load{codec: records.None, count: 1000, random: 200}.batch(t)
+	b := append(bytes.Clone(plain[:61]), s2.EncodeSnappy(nil, plain[61:])...)
+	b[22] |= 2
+	binary.BigEndian.PutUint32(b[8:], uint32(len(b)-12))
+	binary.BigEndian.PutUint32(b[17:], crc32.Checksum(b[21:], crc32.MakeTable(crc32.Castagnoli)))
+	for _, acks := range []int16{1, 0} {
+		out, _, err := compiledAlone(t, padding()).Request(nil, producing(t, acks, b), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, p := range piecesIn(t, out, acks)["a.orders/0"] {
+			if bytes.HasPrefix(p[61:], []byte("\x82SNAPPY")) {
+				t.Errorf("acks %d: raw snappy of %d bytes became xerial", acks, len(b))
+			}
+		}
 	}
 }
