@@ -165,7 +165,7 @@ func TestFailedRenewalIsLogged(t *testing.T) {
 	for _, cause := range []string{"SASL_AUTHENTICATION_FAILED", "no token today", "panic"} {
 		runAs(t, cause, func(r *rig) {
 			var revoked atomic.Bool
-			var observed list
+			var observed, audited list
 			account := r.account()
 			account.SASL = client.OAuthBearer(func(context.Context) (string, error) {
 				switch {
@@ -181,7 +181,7 @@ func TestFailedRenewalIsLogged(t *testing.T) {
 			r.expire()
 			r.broker.Mechanism = "OAUTHBEARER"
 			r.startBrokers(1, 2)
-			o := proxy.Options{Observe: func(x proxy.Exchange) { observed.add(fmt.Sprint(x.Key, " ", x.Err)) }}
+			o := proxy.Options{Observe: func(x proxy.Exchange) { observed.add(fmt.Sprint(x.Key, " ", x.Err)) }, Audit: auditTo(&audited)}
 			r.startServer(proxy.ServerOptions{Options: o, DialFunc: account.DialContext})
 			w := r.connect(portFor(1))
 			r.must(w.produce())
@@ -198,6 +198,8 @@ func TestFailedRenewalIsLogged(t *testing.T) {
 			r.want(&observed, 1, "Produce <nil>")
 			r.want(&observed, 1, "Produce") // the second wasn't forwarded
 			r.want(&observed, 1, "the proxy's own account")
+			r.want(&audited, 1, "the proxy's own account")
+			r.want(&audited, 0, "s3cret")
 		})
 	}
 }

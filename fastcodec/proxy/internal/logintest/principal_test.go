@@ -3,6 +3,7 @@ package logintest
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
@@ -116,6 +117,7 @@ func TestProgramThatAsksForNoNameServesEveryLogin(t *testing.T) {
 			})
 			w := r.connect(front)
 			r.must(w.tryLogin(1, l.mechanism, l.tokens...))
+			time.Sleep(3 * time.Minute) // longer than a login may take
 			r.must(w.produce())
 			r.disconnect("alice")
 			r.must(w.produce())

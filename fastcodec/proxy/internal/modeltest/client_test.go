@@ -1,6 +1,7 @@
 package modeltest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -162,6 +163,10 @@ func (c *client) check(q *request, frame []byte, want map[partition]outcome) {
 	m, err := decodeResponse(q.key, q.version, frame)
 	if err != nil || m.serial != c.correlation(q) {
 		c.t.Errorf("%v got a response with correlation id %d, error %v", q, m.serial, err)
+	}
+	q.firstCode = m.code
+	for _, e := range m.elements {
+		q.firstCode = cmp.Or(q.firstCode, e.code, e.acknowledgeCode)
 	}
 	session := c.session.of(q)
 	if q.inSession {

@@ -3,6 +3,7 @@
 package modeltest
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
@@ -69,6 +70,23 @@ func (w *world) checkAudit() {
 	for o := range w.audit.all {
 		if _, sent := want[o]; !sent {
 			w.t.Errorf("%+v was observed, but no client sent it", o)
+		}
+	}
+	w.checkCodes()
+}
+
+// checkCodes checks that each response has an Exchange with its first code. Only for a large one may that be unknown.
+func (w *world) checkCodes() {
+	for _, q := range w.requests {
+		o := observation{q.client.id(), q.key, q.version, q.size}
+		fits := func(x proxy.Exchange) bool {
+			if x.CodeUnknown {
+				return x.Response > 16<<10
+			}
+			return x.ErrorCode == q.firstCode
+		}
+		if q.gotResponse && !slices.ContainsFunc(w.audit.all[o], fits) {
+			w.t.Errorf("%v got the code %d, but was observed as one of %+v", q, q.firstCode, w.audit.all[o])
 		}
 	}
 }
