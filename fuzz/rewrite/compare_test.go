@@ -19,7 +19,7 @@ import (
 // check rewrites a frame, and compares the result with the model's.
 func (c *connection) check(in *input) (*model, result) {
 	if in.response {
-		if c.memory == nil {
+		if c.memory == nil || in.key == fastcodec.Produce && in.Version == 0 { // see unread
 			c.ctx = c.unread(in, c.ctx.Protocol)
 			c.memory = &memory{}
 		}
