@@ -139,7 +139,7 @@ type keptNames struct {
 	inSum bool      // they count in auditor.kept, and not in sessionNames.size
 }
 
-// sessionNames is what a Session keeps for Options.Audit.
+// sessionNames holds the state of a Session for Options.Audit.
 type sessionNames struct {
 	size int // of the lists that count towards ownNames
 	// undecided is the request that the chain has got, until it is forwarded or answered. Its rule is then 0.
