@@ -43,7 +43,7 @@ func (s *Server) Disconnect(match func(Principal) bool) int {
 
 var errDisconnected = outage{errors.New("ended by Server.Disconnect")}
 
-// noName is what a function gets for a name that the proxy can't read. Unlike "", it begins no topic's name.
+// noName stands in for a name that the proxy can't read. Unlike "", it begins no topic's name.
 const noName = "\x00unknown"
 
 // lacksName reports whether the client has logged in, and who isn't a user's name.

@@ -327,7 +327,7 @@ func (r *Request) changeShareFetch(change func(b *shareBuffer)) {
 	r.Replace(&b.changed)
 }
 
-// shareHead is what the bodies of ShareFetch and ShareAcknowledge begin with, in all versions.
+// shareHead holds the first fields of ShareFetch and ShareAcknowledge, in all versions.
 type shareHead struct {
 	group, member []byte
 	memberAt, end int // the offsets of the member's field, and after it

@@ -276,7 +276,7 @@ func TestAccountAfterAWaitForMemory(t *testing.T) {
 	})
 }
 
-// A consumer takes 3 s for a large response, and has sent a request behind its Fetch.
+// A consumer takes 3 s for a large response, and has sent a request after its Fetch.
 func TestRequestWaitsWhileTheBrokerWritesALargeResponse(t *testing.T) {
 	for _, name := range []string{"no account", "account"} {
 		runAs(t, name, func(r *rig) {
