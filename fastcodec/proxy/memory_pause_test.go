@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"strings"
 	"sync"
@@ -158,6 +159,24 @@ func TestDeadBrokerGivesWayLateAndIsNamed(t *testing.T) {
 			}
 		})
 	}
+}
+
+// All limits and sizes are defaults. The consumer is behind, and its broker is healthy.
+func TestFetchFitsBesideAPausedBroker(t *testing.T) {
+	testenv.NeedMemory(t)
+	synctest.Test(t, func(t *testing.T) {
+		p, sent := holding(t, Limits{}), bulkProduce(t, 12, 1_000_000)
+		for range 200 {
+			go openTo(t, p, "paused").client.Write(sent)
+		}
+		time.Sleep(3 * time.Second)
+		consumer, began := openTo(t, p, "healthy"), time.Now()
+		go serveLog(t, consumer.broker, math.MaxInt, new(atomic.Int32))
+		size, err := consumeAt(t, consumer.client, 1<<30)
+		if took, m := time.Since(began), p.Memory(); err != nil || size < 10<<20 || took > time.Second || m.Waiting == 0 || m.Evicted > 0 {
+			t.Errorf("%d bytes after %v, error %v: %+v", size, took, err, m)
+		}
+	})
 }
 
 // Each kind of client fills the memory, although the broker is healthy.

@@ -52,12 +52,8 @@ func (m *Memory) evict() []victim {
 
 // needy returns the waiters that lack memory, without those that only wait for their brokers.
 func (m *Memory) needy() []*Claim {
-	unread := 0
-	for _, n := range m.unread {
-		unread += n
-	}
 	return slices.DeleteFunc(slices.Clone(m.waiters), func(w *Claim) bool {
-		return m.deferred(w, m.used) && (m.fits(w.wants, m.used) || m.deferred(w, unread))
+		return m.deferred(w, m.used) && (m.fits(w.wants, m.used) || m.deferred(w, m.Unread()))
 	})
 }
 
