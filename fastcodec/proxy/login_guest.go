@@ -2,12 +2,16 @@
 //
 // A producer with acks 0 sends its records as soon as it has logged in, and never again. So the session withholds
 // the login's last response, and asks for the brokers. The client gets that response only if its broker has no address.
+//
+// That can't be done for Kerberos after SaslHandshake v0, whose last token has no response. Nor can the session try whether
+// a login with an unknown mechanism is complete, since a question before its end makes the broker refuse it.
 
 package proxy
 
 import (
 	"bytes"
 
+	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/cluster"
 )
 
@@ -20,8 +24,10 @@ type guest struct {
 }
 
 // withholds keeps the frame that answers a step if it would complete a guest's first login. g may be nil.
+// With an unknown mechanism, only a lifetime shows that: Kafka gives none before the last step.
 func (g *guest) withholds(l *login, frame []byte) bool {
-	if g == nil || g.asked || !l.Accepted() {
+	hasLifetime := l.offered > 0 && l.EndsWith(fastcodec.Metadata) && !l.Kerberos()
+	if g == nil || g.asked || !l.Accepted() && !hasLifetime {
 		return false
 	}
 	g.withheld = bytes.Clone(frame)

@@ -59,6 +59,7 @@ var guestLogins = []struct {
 	{"forwarded", 1, "PLAIN", []string{plain("alice")}, nil, false},
 	{"two steps", 1, "SCRAM-SHA-256", []string{"n,,n=alice,r=a", "c=biws,r=ab,p=cA=="}, nil, false},
 	{"Kerberos", 1, "GSSAPI", []string{ticket, wrapped}, nil, false},
+	{"unknown mechanism, with a lifetime", 1, "AWS_MSK_IAM", []string{"{}"}, nil, false},
 	{"bare", 0, "PLAIN", []string{plain("alice")}, nil, false},
 	{"bare, through a Handler", 0, "PLAIN", []string{plain("alice")}, func() *proxy.Handler { return onRequest(proxy.AnyAPI, func(*proxy.Request) {}) }, false},
 	{"answered", 1, "PLAIN", []string{plain("alice")}, acceptsAll, true},
@@ -75,6 +76,9 @@ func forGuestLogins(t *testing.T, f func(r *rig, o proxy.Options, logIn func(nod
 			}
 			if !l.local {
 				r.useMechanism(l.mechanism)
+			}
+			if l.mechanism == "AWS_MSK_IAM" {
+				r.broker.LifetimeMs = time.Hour.Milliseconds()
 			}
 			f(r, o, func(node int) (*wire, error) {
 				w := r.connect(portFor(node))
