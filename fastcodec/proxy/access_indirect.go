@@ -32,8 +32,10 @@ func (r *Request) refuseIndirect() {
 	switch {
 	case c.checksRights:
 	case rights.APIs()[r.Key()].Tokens:
-		if checksNames || c.chosen {
-			refuseTokens(r) // with a new token, or the HMAC of another, a client is another principal
+		// With a new token, or the HMAC of another, a client is another principal. Other Handlers are safe from
+		// that through Session.Principal, unless the token is the proxy's own, and so lets the client past the proxy.
+		if checksNames || c.chosen || c.getsSession && r.session.isUnknownToBrokers() {
+			refuseTokens(r)
 		}
 	case (checksNames || c.editsNames) && isIndirect(r.Key()) && r.changesCluster(checksNames):
 		r.Refuse(fastcodec.CodeClusterAuthorizationFailed, "a proxy with a policy on names lets no client change the cluster, unless proxy.Permit allows it")
@@ -41,6 +43,12 @@ func (r *Request) refuseIndirect() {
 		r.refuseGroups(r.deadLetterGroups(), "a dead-letter topic could get records past the proxy's policy: set it at the brokers, or allow CLUSTER_ACTION with proxy.Permit")
 		r.withoutRefusedNames()
 	}
+}
+
+// isUnknownToBrokers reports whether a Handler's login or a certificate says who the client is. The brokers
+// then take its requests for those of the proxy.
+func (s *Session) isUnknownToBrokers() bool {
+	return s.auth.handled || !s.auth.Succeeded && s.RawPrincipal().Name != ""
 }
 
 // changesCluster reports whether a request changes more than the topics, groups and transactions that it names.

@@ -1,8 +1,13 @@
 package proxy
 
 import (
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
+	"net"
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
@@ -58,16 +63,60 @@ func TestPolicyOnNamesLetsOnlyChangesToNamedTopicsPass(t *testing.T) {
 	}
 }
 
+var tokenAPIs = []fastcodec.APIKey{
+	fastcodec.CreateDelegationToken, fastcodec.RenewDelegationToken, fastcodec.ExpireDelegationToken, fastcodec.DescribeDelegationToken,
+}
+
 // A token's id is a new principal, which a rule for the token's owner would miss.
 func TestPolicyThatKnowsTheUserLetsNoneUseTheTokenAPIs(t *testing.T) {
 	for name, o := range policiesOnNames() {
-		for _, key := range []fastcodec.APIKey{
-			fastcodec.CreateDelegationToken, fastcodec.RenewDelegationToken, fastcodec.ExpireDelegationToken, fastcodec.DescribeDelegationToken,
-		} {
+		for _, key := range tokenAPIs {
 			c := newTrial(t, newProxy(t, o))
 			c.askJSON(key, 2, `{}`)
 			if passes, sameForAll := len(c.seen) > 0, o.Handler == nil && o.EditsFor == nil; passes != sameForAll {
 				t.Errorf("%s: %v reaches the broker: %v", name, key, passes)
+			}
+		}
+	}
+}
+
+// certified is the connection of a client with a certificate.
+type certified struct {
+	net.Conn
+	cert *x509.Certificate
+}
+
+func (c certified) ConnectionState() tls.ConnectionState {
+	chain := []*x509.Certificate{c.cert}
+	return tls.ConnectionState{PeerCertificates: chain, VerifiedChains: [][]*x509.Certificate{chain}}
+}
+
+// The brokers take such a client for the proxy. With the proxy's token, it could log in there past every rule.
+func TestUserWhomOnlyTheProxyKnowsCannotUseTheTokenAPIs(t *testing.T) {
+	rule := handle(fastcodec.Produce, func(r *Request) { r.Session().Principal() })
+	cert := issueCertificate(t, "bob", nil, time.Hour).Leaf
+	showCertificate := func(w *wire) {
+		w.s.client = certified{cert: cert}
+		w.s.checkCertificate()
+	}
+	for name, x := range map[string]struct {
+		Options
+		logIn  func(*wire)
+		passes bool
+	}{
+		"a login at a Handler":    {Options{Handler: Chain(acceptsAll(), rule), SASL: true}, func(w *wire) { w.fromClient(loginOf("bob")) }, false},
+		"a certificate":           {Options{Handler: rule}, showCertificate, false},
+		"a certificate, no rules": {Options{Edits: tenantEdits}, showCertificate, true},
+		"a login at the brokers":  {Options{Handler: rule, SASL: true}, func(w *wire) { loginAtBroker(w, "bob") }, true},
+		"both":                    {Options{Handler: rule, SASL: true}, func(w *wire) { showCertificate(w); loginAtBroker(w, "bob") }, true},
+		"no user":                 {Options{Handler: rule}, func(*wire) {}, true},
+	} {
+		c := newTrial(t, newProxy(t, x.Options))
+		x.logIn(c.wire)
+		for _, key := range tokenAPIs {
+			got := c.askJSON(key, 2, `{}`)
+			if refused := slices.Equal(got.results(), []string{"=65"}); (len(c.seen) > 0) != x.passes || refused == x.passes {
+				t.Errorf("%s: the broker got %d of %v, and the client %v", name, len(c.seen), key, got.results())
 			}
 		}
 	}
