@@ -131,8 +131,8 @@ func TestNotesKeepAllSizesWhileTheyGrow(t *testing.T) {
 	for _, n := range []int32{100, 3, 129} {
 		var want []batchSize
 		for i := range n {
-			r.noteSize(ownTopic, i, int(n))
-			want = append(want, batchSize{ownTopic, i, n})
+			want = append(want, batchSize{topic: ownTopic, partition: i, bytes: n})
+			r.noteSize(want[i])
 		}
 		if got := r.entry.notes.sizes; !slices.Equal(got, want) {
 			t.Errorf("got %v, want %v", got, want)
@@ -144,7 +144,7 @@ func TestNotesKeepAllSizesWhileTheyGrow(t *testing.T) {
 func TestLargeNotesAreAtLeastHalfFull(t *testing.T) {
 	r := &Request{session: newWire(newProxy(t, Options{}), nil).s}
 	for i := range int32(50_000) {
-		r.noteSize(ownTopic, i, 1)
+		r.noteSize(batchSize{topic: ownTopic, partition: i, bytes: 1})
 		if sizes := r.entry.notes.sizes; cap(sizes) > max(2*len(sizes), 5000) {
 			t.Fatalf("%d sizes have room for %d", len(sizes), cap(sizes))
 		}

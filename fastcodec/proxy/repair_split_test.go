@@ -234,6 +234,30 @@ func replacingProduce(f func(*produce.RequestData)) *Handler {
 	})
 }
 
+// Another topic in the request may have a higher limit.
+func TestMovedBatchIsSplitToTheSizeSentToItsTopic(t *testing.T) {
+	pad := handle(fastcodec.Produce, func(r *Request) { r.EditRecords(paddingWith(1000)) })
+	move := replacingProduce(func(d *produce.RequestData) { d.Topics[1].Partitions[0].Partition = 3 })
+	c, req := newTrial(t, newProxy(t, Options{Handler: Chain(pad, move)})), new(produce.RequestData)
+	small := numberedBatch(t, records.None, 100, 1000)
+	req.AddPartition([]byte("large"), fastcodec.UUID{}, 0).Records = numberedBatch(t, records.None, 3, 100_000)
+	req.AddPartition([]byte("small"), fastcodec.UUID{}, 0).Records = small
+	c.ask(fastcodec.Produce, 12, req)
+	count := 0
+	for _, q := range c.seen {
+		var view produce.Request
+		q.check(view.Parse(q.body, q.version))
+		for p := range view.Partitions() {
+			if string(p.Topic()) == "small" && len(p.Records()) <= len(small) {
+				count += len(recordsOf(t, p.Records(), q.version))
+			}
+		}
+	}
+	if count != 100 {
+		t.Errorf("%d records are in batches of at most the size sent", count)
+	}
+}
+
 func TestEnlargedBatchIsSplitAfterAHandlerHasMovedIt(t *testing.T) {
 	pad := func() *Handler {
 		return handle(fastcodec.Produce, func(r *Request) { r.EditRecords(paddingWith(200)) })
