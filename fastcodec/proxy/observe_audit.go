@@ -171,11 +171,15 @@ func (q *clientFrame) readNames() (_ *nameList, err error) {
 // since a broker might find names in it that the log lacks.
 func (q *clientFrame) audit() bool { return q.check(q.keepNames()) }
 
-// keepNames makes q the undecided request, unless it is already, or there was no memory to read it.
+// keepNames makes q the undecided request, unless it is already.
 // If there is no room for its names, Audit gets them at once. So nobody waits for that memory, or loses a connection for it.
 func (q *clientFrame) keepNames() error {
 	s, a := q.session, q.session.proxy.auditor
-	if a == nil || !q.reserved || s.names.undecided.rule != 0 {
+	if a == nil || s.names.undecided.rule != 0 {
+		return nil
+	}
+	if !q.reserved {
+		q.keepUnread()
 		return nil
 	}
 	list, err := q.readNames()
@@ -190,6 +194,15 @@ func (q *clientFrame) keepNames() error {
 		s.audit(s.exchange(&q.entry, 0, nil), list)
 	}
 	return err
+}
+
+// keepUnread makes a request that is refused before its body is read the undecided one. A Server needs no
+// such line, since it reports the request as the failure of its connection.
+func (q *clientFrame) keepUnread() {
+	if s := q.session; s.proxy.isFull == nil && !s.failedAfter {
+		s.names.undecided = q.entry
+		s.names.undecided.rule, s.names.undecided.names = served, keptNames{list: noNames}
+	}
 }
 
 // decided returns the entry of a request that is forwarded or answered, with its names.
