@@ -354,6 +354,9 @@ func TestLookups(t *testing.T) {
 	if err != nil || a.Name != "DescribeQuorum" || a.Messages[0].Kind != Request || a.Messages[1].Kind != Response {
 		t.Errorf("%+v, %v", a, err)
 	}
+	if again, _ := ByKey(55); again != a {
+		t.Error("the file was parsed again")
+	}
 	for _, key := range []int16{-1, 9999, 32767} {
 		if _, err := ByKey(key); err == nil {
 			t.Errorf("API key %d exists", key)
@@ -397,7 +400,7 @@ func FuzzParseAPI(f *testing.F) {
 
 func BenchmarkParseFile(b *testing.B) {
 	for b.Loop() {
-		if _, err := ByKey(89); err != nil {
+		if _, err := ByName("StreamsGroupDescribeRequest"); err != nil {
 			b.Fatal(err)
 		}
 	}
