@@ -63,6 +63,33 @@ func TestParseAndHexAgreeWithEncodingJSON(t *testing.T) {
 	}
 }
 
+func TestMethodsAgreeWithGet(t *testing.T) {
+	values := strings.Fields(`0 -0 7 -1 32767 32768 -32768 -32769 9223372036854775807 9223372036854775808 1.0 0.021894 1e2 1E-400 1e400
+		"" "7" "Inf" "c2s" "a\n\u0041\/" "\ud83d\ude00" "\ud83d" null true [1] {} ` + "\"\xff\"")
+	for _, value := range values {
+		for _, name := range []string{"a", "missing"} {
+			line := `{"a":` + value + `}`
+			agreesWithGet(t, line, name, (*Object).Text)
+			agreesWithGet(t, line, name, (*Object).Int)
+			agreesWithGet(t, line, name, (*Object).Int16)
+			agreesWithGet(t, line, name, (*Object).Float)
+		}
+	}
+}
+
+func agreesWithGet[T comparable](t *testing.T, line, name string, method func(*Object, string) T) {
+	parsed, err := Parse([]byte(line))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, earlier := range []error{nil, io.EOF} {
+		a, b := &Object{parsed.Members, earlier}, &Object{parsed.Members, earlier}
+		if got, want := method(a, name), Get[T](b, name); got != want || fmt.Sprint(a.Err) != fmt.Sprint(b.Err) {
+			t.Errorf("%q, %s as %T: %#v, %v; want %#v, %v", line, name, got, got, a.Err, want, b.Err)
+		}
+	}
+}
+
 // With one byte per read, the Scanner never finds a run of plain bytes in its buffer.
 func TestScannerIsIndependentOfItsBuffer(t *testing.T) {
 	scan := func(r io.Reader, limit int) (all string) {
