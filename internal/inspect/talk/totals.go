@@ -207,11 +207,20 @@ func (t *Totals) Report() *Report {
 
 // mostFirst sorts rows by their counts, and equal ones by name.
 func mostFirst[T any](rows []T, by func(*T) (count int, name string)) {
-	slices.SortFunc(rows, func(a, b T) int {
-		n, x := by(&a)
-		m, y := by(&b)
-		return cmp.Or(cmp.Compare(m, n), cmp.Compare(x, y))
-	})
+	type keyed struct {
+		row   T
+		count int
+		name  string
+	}
+	all := make([]keyed, len(rows))
+	for i := range rows {
+		count, name := by(&rows[i])
+		all[i] = keyed{rows[i], count, name}
+	}
+	slices.SortFunc(all, func(a, b keyed) int { return cmp.Or(cmp.Compare(b.count, a.count), cmp.Compare(a.name, b.name)) })
+	for i := range all {
+		rows[i] = all[i].row
+	}
 }
 
 func apiName(key fastcodec.APIKey) string {
