@@ -153,6 +153,30 @@ func kwUnchanged_heartbeatAnswer[Stale_RunGoGenerate ~struct {
 func append_metadataAnswer_Brokers_v0(b []byte, all []broker) []byte {
 	for i := range all {
 		x := &all[i]
+		switch {
+		default: // a usual element
+			end := len(b) + 136
+			if uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[136]byte)(b[len(b):end:end]), 0
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+			o += 4
+			{
+				s := []byte(x.Host)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.Port))
+			o += 4
+			b = b[:len(b)+o]
+			continue
+		}
 		var w []byte
 		b, w = kwExtend(b, 4)
 		binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
@@ -168,22 +192,28 @@ func append_metadataAnswer_Brokers_v0(b []byte, all []broker) []byte {
 func append_metadataAnswer_Topics_Partitions_v0(b []byte, all []partition) []byte {
 	for i := range all {
 		x := &all[i]
-		idsReplicaNodes := x.Replicas
-		idsIsrNodes := x.ISR
-		if len(idsReplicaNodes) == 3 && len(idsIsrNodes) == 3 {
-			var w []byte
-			b, w = kwExtend(b, 42)
-			binary.BigEndian.PutUint16(w[0:2], uint16(x.Code))
-			binary.BigEndian.PutUint32(w[2:6], uint32(x.ID))
-			binary.BigEndian.PutUint32(w[6:10], uint32(x.Leader))
-			binary.BigEndian.PutUint32(w[10:14], 3) // the count
-			binary.BigEndian.PutUint32(w[14:18], uint32(idsReplicaNodes[0]))
-			binary.BigEndian.PutUint32(w[18:22], uint32(idsReplicaNodes[1]))
-			binary.BigEndian.PutUint32(w[22:26], uint32(idsReplicaNodes[2]))
-			binary.BigEndian.PutUint32(w[26:30], 3) // the count
-			binary.BigEndian.PutUint32(w[30:34], uint32(idsIsrNodes[0]))
-			binary.BigEndian.PutUint32(w[34:38], uint32(idsIsrNodes[1]))
-			binary.BigEndian.PutUint32(w[38:42], uint32(idsIsrNodes[2]))
+		switch {
+		default: // a usual element
+			idsReplicaNodes := x.Replicas
+			idsIsrNodes := x.ISR
+			end := len(b) + 42
+			if len(idsReplicaNodes) != 3 || len(idsIsrNodes) != 3 || uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[42]byte)(b[len(b):end:end]), 0
+			binary.BigEndian.PutUint16(v[o+0:], uint16(x.Code))
+			binary.BigEndian.PutUint32(v[o+2:], uint32(x.ID))
+			binary.BigEndian.PutUint32(v[o+6:], uint32(x.Leader))
+			binary.BigEndian.PutUint32(v[o+10:], 3) // the count
+			binary.BigEndian.PutUint32(v[o+14:], uint32(idsReplicaNodes[0]))
+			binary.BigEndian.PutUint32(v[o+18:], uint32(idsReplicaNodes[1]))
+			binary.BigEndian.PutUint32(v[o+22:], uint32(idsReplicaNodes[2]))
+			binary.BigEndian.PutUint32(v[o+26:], 3) // the count
+			binary.BigEndian.PutUint32(v[o+30:], uint32(idsIsrNodes[0]))
+			binary.BigEndian.PutUint32(v[o+34:], uint32(idsIsrNodes[1]))
+			binary.BigEndian.PutUint32(v[o+38:], uint32(idsIsrNodes[2]))
+			o += 42
+			b = b[:len(b)+o]
 			continue
 		}
 		var w []byte
@@ -244,10 +274,10 @@ func append_metadataAnswer_Topics_v0(b []byte, all []metadataTopic) []byte {
 }
 
 func append_metadataAnswer_v0(b []byte, x *metadataAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if (x.Code != 0) && !(func() bool {
 		for i := range x.Topics {
 			if x := &x.Topics[i]; !(x == nil) && (x.Code != 0) {
@@ -278,6 +308,31 @@ func append_metadataAnswer_v0(b []byte, x *metadataAnswer) []byte {
 func append_metadataAnswer_Brokers_v1(b []byte, all []broker) []byte {
 	for i := range all {
 		x := &all[i]
+		switch {
+		default: // a usual element
+			end := len(b) + 138
+			if uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[138]byte)(b[len(b):end:end]), 0
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+			o += 4
+			{
+				s := []byte(x.Host)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.Port))
+			binary.BigEndian.PutUint16(v[o+4:], 0xffff) // Rack is null
+			o += 6
+			b = b[:len(b)+o]
+			continue
+		}
 		var w []byte
 		b, w = kwExtend(b, 4)
 		binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
@@ -313,10 +368,10 @@ func append_metadataAnswer_Topics_v1(b []byte, all []metadataTopic) []byte {
 }
 
 func append_metadataAnswer_v1(b []byte, x *metadataAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if (x.Code != 0) && !(func() bool {
 		for i := range x.Topics {
 			if x := &x.Topics[i]; !(x == nil) && (x.Code != 0) {
@@ -346,10 +401,10 @@ func append_metadataAnswer_v1(b []byte, x *metadataAnswer) []byte {
 }
 
 func append_metadataAnswer_v2(b []byte, x *metadataAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if (x.Code != 0) && !(func() bool {
 		for i := range x.Topics {
 			if x := &x.Topics[i]; !(x == nil) && (x.Code != 0) {
@@ -382,10 +437,10 @@ func append_metadataAnswer_v2(b []byte, x *metadataAnswer) []byte {
 }
 
 func append_metadataAnswer_v3(b []byte, x *metadataAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if (x.Code != 0) && !(func() bool {
 		for i := range x.Topics {
 			if x := &x.Topics[i]; !(x == nil) && (x.Code != 0) {
@@ -421,23 +476,29 @@ func append_metadataAnswer_v3(b []byte, x *metadataAnswer) []byte {
 func append_metadataAnswer_Topics_Partitions_v5(b []byte, all []partition) []byte {
 	for i := range all {
 		x := &all[i]
-		idsReplicaNodes := x.Replicas
-		idsIsrNodes := x.ISR
-		if len(idsReplicaNodes) == 3 && len(idsIsrNodes) == 3 {
-			var w []byte
-			b, w = kwExtend(b, 46)
-			binary.BigEndian.PutUint16(w[0:2], uint16(x.Code))
-			binary.BigEndian.PutUint32(w[2:6], uint32(x.ID))
-			binary.BigEndian.PutUint32(w[6:10], uint32(x.Leader))
-			binary.BigEndian.PutUint32(w[10:14], 3) // the count
-			binary.BigEndian.PutUint32(w[14:18], uint32(idsReplicaNodes[0]))
-			binary.BigEndian.PutUint32(w[18:22], uint32(idsReplicaNodes[1]))
-			binary.BigEndian.PutUint32(w[22:26], uint32(idsReplicaNodes[2]))
-			binary.BigEndian.PutUint32(w[26:30], 3) // the count
-			binary.BigEndian.PutUint32(w[30:34], uint32(idsIsrNodes[0]))
-			binary.BigEndian.PutUint32(w[34:38], uint32(idsIsrNodes[1]))
-			binary.BigEndian.PutUint32(w[38:42], uint32(idsIsrNodes[2]))
-			binary.BigEndian.PutUint32(w[42:46], 0) // OfflineReplicas is empty
+		switch {
+		default: // a usual element
+			idsReplicaNodes := x.Replicas
+			idsIsrNodes := x.ISR
+			end := len(b) + 46
+			if len(idsReplicaNodes) != 3 || len(idsIsrNodes) != 3 || uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[46]byte)(b[len(b):end:end]), 0
+			binary.BigEndian.PutUint16(v[o+0:], uint16(x.Code))
+			binary.BigEndian.PutUint32(v[o+2:], uint32(x.ID))
+			binary.BigEndian.PutUint32(v[o+6:], uint32(x.Leader))
+			binary.BigEndian.PutUint32(v[o+10:], 3) // the count
+			binary.BigEndian.PutUint32(v[o+14:], uint32(idsReplicaNodes[0]))
+			binary.BigEndian.PutUint32(v[o+18:], uint32(idsReplicaNodes[1]))
+			binary.BigEndian.PutUint32(v[o+22:], uint32(idsReplicaNodes[2]))
+			binary.BigEndian.PutUint32(v[o+26:], 3) // the count
+			binary.BigEndian.PutUint32(v[o+30:], uint32(idsIsrNodes[0]))
+			binary.BigEndian.PutUint32(v[o+34:], uint32(idsIsrNodes[1]))
+			binary.BigEndian.PutUint32(v[o+38:], uint32(idsIsrNodes[2]))
+			binary.BigEndian.PutUint32(v[o+42:], 0) // OfflineReplicas is empty
+			o += 46
+			b = b[:len(b)+o]
 			continue
 		}
 		var w []byte
@@ -501,10 +562,10 @@ func append_metadataAnswer_Topics_v5(b []byte, all []metadataTopic) []byte {
 }
 
 func append_metadataAnswer_v5(b []byte, x *metadataAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if (x.Code != 0) && !(func() bool {
 		for i := range x.Topics {
 			if x := &x.Topics[i]; !(x == nil) && (x.Code != 0) {
@@ -540,24 +601,30 @@ func append_metadataAnswer_v5(b []byte, x *metadataAnswer) []byte {
 func append_metadataAnswer_Topics_Partitions_v7(b []byte, all []partition) []byte {
 	for i := range all {
 		x := &all[i]
-		idsReplicaNodes := x.Replicas
-		idsIsrNodes := x.ISR
-		if len(idsReplicaNodes) == 3 && len(idsIsrNodes) == 3 {
-			var w []byte
-			b, w = kwExtend(b, 50)
-			binary.BigEndian.PutUint16(w[0:2], uint16(x.Code))
-			binary.BigEndian.PutUint32(w[2:6], uint32(x.ID))
-			binary.BigEndian.PutUint32(w[6:10], uint32(x.Leader))
-			binary.BigEndian.PutUint32(w[10:14], uint32(x.Epoch))
-			binary.BigEndian.PutUint32(w[14:18], 3) // the count
-			binary.BigEndian.PutUint32(w[18:22], uint32(idsReplicaNodes[0]))
-			binary.BigEndian.PutUint32(w[22:26], uint32(idsReplicaNodes[1]))
-			binary.BigEndian.PutUint32(w[26:30], uint32(idsReplicaNodes[2]))
-			binary.BigEndian.PutUint32(w[30:34], 3) // the count
-			binary.BigEndian.PutUint32(w[34:38], uint32(idsIsrNodes[0]))
-			binary.BigEndian.PutUint32(w[38:42], uint32(idsIsrNodes[1]))
-			binary.BigEndian.PutUint32(w[42:46], uint32(idsIsrNodes[2]))
-			binary.BigEndian.PutUint32(w[46:50], 0) // OfflineReplicas is empty
+		switch {
+		default: // a usual element
+			idsReplicaNodes := x.Replicas
+			idsIsrNodes := x.ISR
+			end := len(b) + 50
+			if len(idsReplicaNodes) != 3 || len(idsIsrNodes) != 3 || uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[50]byte)(b[len(b):end:end]), 0
+			binary.BigEndian.PutUint16(v[o+0:], uint16(x.Code))
+			binary.BigEndian.PutUint32(v[o+2:], uint32(x.ID))
+			binary.BigEndian.PutUint32(v[o+6:], uint32(x.Leader))
+			binary.BigEndian.PutUint32(v[o+10:], uint32(x.Epoch))
+			binary.BigEndian.PutUint32(v[o+14:], 3) // the count
+			binary.BigEndian.PutUint32(v[o+18:], uint32(idsReplicaNodes[0]))
+			binary.BigEndian.PutUint32(v[o+22:], uint32(idsReplicaNodes[1]))
+			binary.BigEndian.PutUint32(v[o+26:], uint32(idsReplicaNodes[2]))
+			binary.BigEndian.PutUint32(v[o+30:], 3) // the count
+			binary.BigEndian.PutUint32(v[o+34:], uint32(idsIsrNodes[0]))
+			binary.BigEndian.PutUint32(v[o+38:], uint32(idsIsrNodes[1]))
+			binary.BigEndian.PutUint32(v[o+42:], uint32(idsIsrNodes[2]))
+			binary.BigEndian.PutUint32(v[o+46:], 0) // OfflineReplicas is empty
+			o += 50
+			b = b[:len(b)+o]
 			continue
 		}
 		var w []byte
@@ -622,10 +689,10 @@ func append_metadataAnswer_Topics_v7(b []byte, all []metadataTopic) []byte {
 }
 
 func append_metadataAnswer_v7(b []byte, x *metadataAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if (x.Code != 0) && !(func() bool {
 		for i := range x.Topics {
 			if x := &x.Topics[i]; !(x == nil) && (x.Code != 0) {
@@ -682,10 +749,10 @@ func append_metadataAnswer_Topics_v8(b []byte, all []metadataTopic) []byte {
 }
 
 func append_metadataAnswer_v8(b []byte, x *metadataAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if (x.Code != 0) && !(func() bool {
 		for i := range x.Topics {
 			if x := &x.Topics[i]; !(x == nil) && (x.Code != 0) {
@@ -723,6 +790,32 @@ func append_metadataAnswer_v8(b []byte, x *metadataAnswer) []byte {
 func append_metadataAnswer_Brokers_v9(b []byte, all []broker) []byte {
 	for i := range all {
 		x := &all[i]
+		switch {
+		default: // a usual element
+			end := len(b) + 137
+			if uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[137]byte)(b[len(b):end:end]), 0
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+			o += 4
+			{
+				s := []byte(x.Host)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.Port))
+			v[o+4] = 0 // Rack is null
+			v[o+5] = 0 // no tagged fields
+			o += 6
+			b = b[:len(b)+o]
+			continue
+		}
 		var w []byte
 		b, w = kwExtend(b, 4)
 		binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
@@ -740,25 +833,31 @@ func append_metadataAnswer_Brokers_v9(b []byte, all []broker) []byte {
 func append_metadataAnswer_Topics_Partitions_v9(b []byte, all []partition) []byte {
 	for i := range all {
 		x := &all[i]
-		idsReplicaNodes := x.Replicas
-		idsIsrNodes := x.ISR
-		if len(idsReplicaNodes) == 3 && len(idsIsrNodes) == 3 {
-			var w []byte
-			b, w = kwExtend(b, 42)
-			binary.BigEndian.PutUint16(w[0:2], uint16(x.Code))
-			binary.BigEndian.PutUint32(w[2:6], uint32(x.ID))
-			binary.BigEndian.PutUint32(w[6:10], uint32(x.Leader))
-			binary.BigEndian.PutUint32(w[10:14], uint32(x.Epoch))
-			w[14] = 4 // the count
-			binary.BigEndian.PutUint32(w[15:19], uint32(idsReplicaNodes[0]))
-			binary.BigEndian.PutUint32(w[19:23], uint32(idsReplicaNodes[1]))
-			binary.BigEndian.PutUint32(w[23:27], uint32(idsReplicaNodes[2]))
-			w[27] = 4 // the count
-			binary.BigEndian.PutUint32(w[28:32], uint32(idsIsrNodes[0]))
-			binary.BigEndian.PutUint32(w[32:36], uint32(idsIsrNodes[1]))
-			binary.BigEndian.PutUint32(w[36:40], uint32(idsIsrNodes[2]))
-			w[40] = 1 // OfflineReplicas is empty
-			w[41] = 0 // no tagged fields
+		switch {
+		default: // a usual element
+			idsReplicaNodes := x.Replicas
+			idsIsrNodes := x.ISR
+			end := len(b) + 42
+			if len(idsReplicaNodes) != 3 || len(idsIsrNodes) != 3 || uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[42]byte)(b[len(b):end:end]), 0
+			binary.BigEndian.PutUint16(v[o+0:], uint16(x.Code))
+			binary.BigEndian.PutUint32(v[o+2:], uint32(x.ID))
+			binary.BigEndian.PutUint32(v[o+6:], uint32(x.Leader))
+			binary.BigEndian.PutUint32(v[o+10:], uint32(x.Epoch))
+			v[o+14] = 4 // the count
+			binary.BigEndian.PutUint32(v[o+15:], uint32(idsReplicaNodes[0]))
+			binary.BigEndian.PutUint32(v[o+19:], uint32(idsReplicaNodes[1]))
+			binary.BigEndian.PutUint32(v[o+23:], uint32(idsReplicaNodes[2]))
+			v[o+27] = 4 // the count
+			binary.BigEndian.PutUint32(v[o+28:], uint32(idsIsrNodes[0]))
+			binary.BigEndian.PutUint32(v[o+32:], uint32(idsIsrNodes[1]))
+			binary.BigEndian.PutUint32(v[o+36:], uint32(idsIsrNodes[2]))
+			v[o+40] = 1 // OfflineReplicas is empty
+			v[o+41] = 0 // no tagged fields
+			o += 42
+			b = b[:len(b)+o]
 			continue
 		}
 		var w []byte
@@ -828,10 +927,10 @@ func append_metadataAnswer_Topics_v9(b []byte, all []metadataTopic) []byte {
 }
 
 func append_metadataAnswer_v9(b []byte, x *metadataAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if (x.Code != 0) && !(func() bool {
 		for i := range x.Topics {
 			if x := &x.Topics[i]; !(x == nil) && (x.Code != 0) {
@@ -897,10 +996,10 @@ func append_metadataAnswer_Topics_v10(b []byte, all []metadataTopic) []byte {
 }
 
 func append_metadataAnswer_v10(b []byte, x *metadataAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if (x.Code != 0) && !(func() bool {
 		for i := range x.Topics {
 			if x := &x.Topics[i]; !(x == nil) && (x.Code != 0) {
@@ -939,10 +1038,10 @@ func append_metadataAnswer_v10(b []byte, x *metadataAnswer) []byte {
 }
 
 func append_metadataAnswer_v11(b []byte, x *metadataAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if (x.Code != 0) && !(func() bool {
 		for i := range x.Topics {
 			if x := &x.Topics[i]; !(x == nil) && (x.Code != 0) {
@@ -1010,10 +1109,10 @@ func append_metadataAnswer_Topics_v12(b []byte, all []metadataTopic) []byte {
 }
 
 func append_metadataAnswer_v12(b []byte, x *metadataAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if (x.Code != 0) && !(func() bool {
 		for i := range x.Topics {
 			if x := &x.Topics[i]; !(x == nil) && (x.Code != 0) {
@@ -1050,10 +1149,10 @@ func append_metadataAnswer_v12(b []byte, x *metadataAnswer) []byte {
 }
 
 func append_metadataAnswer_v13(b []byte, x *metadataAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 5)
 	binary.BigEndian.PutUint32(w[0:4], 0) // ThrottleTimeMs
 	w[4] = byte(len(x.Brokers) + 1)
@@ -1285,10 +1384,10 @@ func append_produceAnswer_Topics_v0(b []byte, all []topicOf[produced]) []byte {
 }
 
 func append_produceAnswer_v0(b []byte, x *produceAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 4)
 	binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Topics)))
 	if len(x.Topics) > 0 {
@@ -1300,10 +1399,10 @@ func append_produceAnswer_v0(b []byte, x *produceAnswer) []byte {
 }
 
 func append_produceAnswer_v1(b []byte, x *produceAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 4)
 	binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Topics)))
 	if len(x.Topics) > 0 {
@@ -1348,10 +1447,10 @@ func append_produceAnswer_Topics_v2(b []byte, all []topicOf[produced]) []byte {
 }
 
 func append_produceAnswer_v2(b []byte, x *produceAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 4)
 	binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Topics)))
 	if len(x.Topics) > 0 {
@@ -1397,10 +1496,10 @@ func append_produceAnswer_Topics_v5(b []byte, all []topicOf[produced]) []byte {
 }
 
 func append_produceAnswer_v5(b []byte, x *produceAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 4)
 	binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Topics)))
 	if len(x.Topics) > 0 {
@@ -1448,10 +1547,10 @@ func append_produceAnswer_Topics_v8(b []byte, all []topicOf[produced]) []byte {
 }
 
 func append_produceAnswer_v8(b []byte, x *produceAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 4)
 	binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Topics)))
 	if len(x.Topics) > 0 {
@@ -1500,10 +1599,10 @@ func append_produceAnswer_Topics_v9(b []byte, all []topicOf[produced]) []byte {
 }
 
 func append_produceAnswer_v9(b []byte, x *produceAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b = append(b, byte(len(x.Topics)+1))
 	b = kwWiden(b, len(x.Topics))
 	if len(x.Topics) > 0 {
@@ -1540,10 +1639,10 @@ func append_produceAnswer_Topics_v13(b []byte, all []topicOf[produced]) []byte {
 }
 
 func append_produceAnswer_v13(b []byte, x *produceAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b = append(b, byte(len(x.Topics)+1))
 	b = kwWiden(b, len(x.Topics))
 	if len(x.Topics) > 0 {
@@ -1569,12 +1668,13 @@ func (*produceAnswer) MessageName() string { return "ProduceResponse" }
 func (x *produceAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 	switch version {
 	case 0:
-		end := len(dst) + 150
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 150
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[150]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		v, o := (*[150]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
 			x := &x.Topics[0]
@@ -1584,31 +1684,32 @@ func (x *produceAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
 				o += 14
 			}
 		}
 		b = b[:len(b)+o]
 		return b, nil
 	case 1:
-		end := len(dst) + 154
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 154
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[154]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		v, o := (*[154]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
 			x := &x.Topics[0]
@@ -1618,33 +1719,34 @@ func (x *produceAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
 				o += 14
 			}
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
 		o += 4
 		b = b[:len(b)+o]
 		return b, nil
 	case 2, 3, 4:
-		end := len(dst) + 162
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 162
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[162]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		v, o := (*[162]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
 			x := &x.Topics[0]
@@ -1654,34 +1756,35 @@ func (x *produceAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.Offset))
-				binary.BigEndian.PutUint64(v[o+14:o+22], 0xffffffffffffffff) // LogAppendTimeMs
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+14:], 0xffffffffffffffff) // LogAppendTimeMs
 				o += 22
 			}
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
 		o += 4
 		b = b[:len(b)+o]
 		return b, nil
 	case 5, 6, 7:
-		end := len(dst) + 170
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 170
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[170]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		v, o := (*[170]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
 			x := &x.Topics[0]
@@ -1691,35 +1794,36 @@ func (x *produceAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.Offset))
-				binary.BigEndian.PutUint64(v[o+14:o+22], 0xffffffffffffffff) // LogAppendTimeMs
-				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+14:], 0xffffffffffffffff) // LogAppendTimeMs
+				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
 				o += 30
 			}
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
 		o += 4
 		b = b[:len(b)+o]
 		return b, nil
 	case 8:
-		end := len(dst) + 176
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 176
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[176]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		v, o := (*[176]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
 			x := &x.Topics[0]
@@ -1729,36 +1833,37 @@ func (x *produceAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.Offset))
-				binary.BigEndian.PutUint64(v[o+14:o+22], 0xffffffffffffffff) // LogAppendTimeMs
-				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
-				binary.BigEndian.PutUint32(v[o+30:o+34], 0)      // RecordErrors is empty
-				binary.BigEndian.PutUint16(v[o+34:o+36], 0xffff) // ErrorMessage is null
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+14:], 0xffffffffffffffff) // LogAppendTimeMs
+				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
+				binary.BigEndian.PutUint32(v[o+30:], 0)      // RecordErrors is empty
+				binary.BigEndian.PutUint16(v[o+34:], 0xffff) // ErrorMessage is null
 				o += 36
 			}
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
 		o += 4
 		b = b[:len(b)+o]
 		return b, nil
 	case 9, 10, 11, 12:
-		end := len(dst) + 168
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 168
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[168]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[168]byte)(b[len(b):end:end]), 0
 		v[o+0] = 2 // one element
 		o += 1
 		{
@@ -1779,11 +1884,11 @@ func (x *produceAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.Offset))
-				binary.BigEndian.PutUint64(v[o+14:o+22], 0xffffffffffffffff) // LogAppendTimeMs
-				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+14:], 0xffffffffffffffff) // LogAppendTimeMs
+				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
 				v[o+30] = 1 // RecordErrors is empty
 				v[o+31] = 0 // ErrorMessage is null
 				v[o+32] = 0 // no tagged fields
@@ -1792,17 +1897,18 @@ func (x *produceAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 			v[o+0] = 0 // no tagged fields
 			o += 1
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		v[o+4] = 0                                // no tagged fields
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		v[o+4] = 0                             // no tagged fields
 		o += 5
 		b = b[:len(b)+o]
 		return b, nil
 	case 13:
-		end := len(dst) + 57
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 57
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[57]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[57]byte)(b[len(b):end:end]), 0
 		v[o+0] = 2 // one element
 		o += 1
 		{
@@ -1811,18 +1917,18 @@ func (x *produceAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 			if len(x.Name) > 0 {
 				break
 			}
-			binary.BigEndian.PutUint64(v[o+0:o+8], 0)  // TopicID
-			binary.BigEndian.PutUint64(v[o+8:o+16], 0) // TopicID
-			v[o+16] = 2                                // one element
+			binary.BigEndian.PutUint64(v[o+0:], 0) // TopicID
+			binary.BigEndian.PutUint64(v[o+8:], 0) // TopicID
+			v[o+16] = 2                            // one element
 			o += 17
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.Offset))
-				binary.BigEndian.PutUint64(v[o+14:o+22], 0xffffffffffffffff) // LogAppendTimeMs
-				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+14:], 0xffffffffffffffff) // LogAppendTimeMs
+				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
 				v[o+30] = 1 // RecordErrors is empty
 				v[o+31] = 0 // ErrorMessage is null
 				v[o+32] = 0 // no tagged fields
@@ -1831,8 +1937,8 @@ func (x *produceAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 			v[o+0] = 0 // no tagged fields
 			o += 1
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		v[o+4] = 0                                // no tagged fields
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		v[o+4] = 0                             // no tagged fields
 		o += 5
 		b = b[:len(b)+o]
 		return b, nil
@@ -1866,15 +1972,16 @@ func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData)
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
 	case 0:
-		end := len(dst) + 158
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 158
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[158]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[158]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
-		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
 			x := &x.Topics[0]
@@ -1884,19 +1991,19 @@ func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData)
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
 				o += 14
 			}
 		}
@@ -1904,15 +2011,16 @@ func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData)
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 1:
-		end := len(dst) + 162
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 162
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[162]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[162]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
-		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
 			x := &x.Topics[0]
@@ -1922,37 +2030,38 @@ func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData)
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
 				o += 14
 			}
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
 		o += 4
 		b = b[:len(b)+o]
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 2, 3, 4:
-		end := len(dst) + 170
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 170
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[170]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[170]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
-		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
 			x := &x.Topics[0]
@@ -1962,38 +2071,39 @@ func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData)
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.Offset))
-				binary.BigEndian.PutUint64(v[o+14:o+22], 0xffffffffffffffff) // LogAppendTimeMs
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+14:], 0xffffffffffffffff) // LogAppendTimeMs
 				o += 22
 			}
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
 		o += 4
 		b = b[:len(b)+o]
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 5, 6, 7:
-		end := len(dst) + 178
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 178
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[178]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[178]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
-		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
 			x := &x.Topics[0]
@@ -2003,39 +2113,40 @@ func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData)
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.Offset))
-				binary.BigEndian.PutUint64(v[o+14:o+22], 0xffffffffffffffff) // LogAppendTimeMs
-				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+14:], 0xffffffffffffffff) // LogAppendTimeMs
+				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
 				o += 30
 			}
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
 		o += 4
 		b = b[:len(b)+o]
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 8:
-		end := len(dst) + 184
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 184
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[184]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[184]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
-		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
 			x := &x.Topics[0]
@@ -2045,38 +2156,39 @@ func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData)
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.Offset))
-				binary.BigEndian.PutUint64(v[o+14:o+22], 0xffffffffffffffff) // LogAppendTimeMs
-				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
-				binary.BigEndian.PutUint32(v[o+30:o+34], 0)      // RecordErrors is empty
-				binary.BigEndian.PutUint16(v[o+34:o+36], 0xffff) // ErrorMessage is null
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+14:], 0xffffffffffffffff) // LogAppendTimeMs
+				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
+				binary.BigEndian.PutUint32(v[o+30:], 0)      // RecordErrors is empty
+				binary.BigEndian.PutUint16(v[o+34:], 0xffff) // ErrorMessage is null
 				o += 36
 			}
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
 		o += 4
 		b = b[:len(b)+o]
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 9, 10, 11, 12:
-		end := len(dst) + 177
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 177
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[177]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[177]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		v[o+8] = 0 // no tagged fields in the header
 		o += 9
 		stored = o
@@ -2100,11 +2212,11 @@ func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData)
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.Offset))
-				binary.BigEndian.PutUint64(v[o+14:o+22], 0xffffffffffffffff) // LogAppendTimeMs
-				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+14:], 0xffffffffffffffff) // LogAppendTimeMs
+				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
 				v[o+30] = 1 // RecordErrors is empty
 				v[o+31] = 0 // ErrorMessage is null
 				v[o+32] = 0 // no tagged fields
@@ -2113,19 +2225,20 @@ func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData)
 			v[o+0] = 0 // no tagged fields
 			o += 1
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		v[o+4] = 0                                // no tagged fields
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		v[o+4] = 0                             // no tagged fields
 		o += 5
 		b = b[:len(b)+o]
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 13:
-		end := len(dst) + 66
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 66
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[66]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[66]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		v[o+8] = 0 // no tagged fields in the header
 		o += 9
 		stored = o
@@ -2137,18 +2250,18 @@ func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData)
 			if len(x.Name) > 0 {
 				break
 			}
-			binary.BigEndian.PutUint64(v[o+0:o+8], 0)  // TopicID
-			binary.BigEndian.PutUint64(v[o+8:o+16], 0) // TopicID
-			v[o+16] = 2                                // one element
+			binary.BigEndian.PutUint64(v[o+0:], 0) // TopicID
+			binary.BigEndian.PutUint64(v[o+8:], 0) // TopicID
+			v[o+16] = 2                            // one element
 			o += 17
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.Offset))
-				binary.BigEndian.PutUint64(v[o+14:o+22], 0xffffffffffffffff) // LogAppendTimeMs
-				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+14:], 0xffffffffffffffff) // LogAppendTimeMs
+				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
 				v[o+30] = 1 // RecordErrors is empty
 				v[o+31] = 0 // ErrorMessage is null
 				v[o+32] = 0 // no tagged fields
@@ -2157,8 +2270,8 @@ func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData)
 			v[o+0] = 0 // no tagged fields
 			o += 1
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		v[o+4] = 0                                // no tagged fields
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		v[o+4] = 0                             // no tagged fields
 		o += 5
 		b = b[:len(b)+o]
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
@@ -2253,13 +2366,19 @@ func fill_produceAnswer_Topics_Partitions(d *produce.ResponsePartitionData, x *p
 func append_fetchAnswer_Topics_Partitions_v0(b []byte, all []fetched) []byte {
 	for i := range all {
 		x := &all[i]
-		if len(x.Records) == 0 {
-			var w []byte
-			b, w = kwExtend(b, 18)
-			binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
-			binary.BigEndian.PutUint16(w[4:6], uint16(x.Code))
-			binary.BigEndian.PutUint64(w[6:14], uint64(x.End))
-			binary.BigEndian.PutUint32(w[14:18], 0) // Records is empty
+		switch {
+		default: // a usual element
+			end := len(b) + 18
+			if len(x.Records) > 0 || uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[18]byte)(b[len(b):end:end]), 0
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+			binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+			binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+			binary.BigEndian.PutUint32(v[o+14:], 0) // Records is empty
+			o += 18
+			b = b[:len(b)+o]
 			continue
 		}
 		var w []byte
@@ -2296,10 +2415,10 @@ func append_fetchAnswer_Topics_v0(b []byte, all []topicOf[fetched]) []byte {
 }
 
 func append_fetchAnswer_v0(b []byte, x *fetchAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if (x.Code != 0) && !(func() bool {
 		for i := range x.Topics {
 			if x := &x.Topics[i]; !(x == nil) && (func() bool {
@@ -2328,10 +2447,10 @@ func append_fetchAnswer_v0(b []byte, x *fetchAnswer) []byte {
 }
 
 func append_fetchAnswer_v1(b []byte, x *fetchAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if (x.Code != 0) && !(func() bool {
 		for i := range x.Topics {
 			if x := &x.Topics[i]; !(x == nil) && (func() bool {
@@ -2363,15 +2482,21 @@ func append_fetchAnswer_v1(b []byte, x *fetchAnswer) []byte {
 func append_fetchAnswer_Topics_Partitions_v4(b []byte, all []fetched) []byte {
 	for i := range all {
 		x := &all[i]
-		if len(x.Records) == 0 {
-			var w []byte
-			b, w = kwExtend(b, 30)
-			binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
-			binary.BigEndian.PutUint16(w[4:6], uint16(x.Code))
-			binary.BigEndian.PutUint64(w[6:14], uint64(x.End))
-			binary.BigEndian.PutUint64(w[14:22], uint64(x.End))
-			binary.BigEndian.PutUint32(w[22:26], 0) // AbortedTransactions is empty
-			binary.BigEndian.PutUint32(w[26:30], 0) // Records is empty
+		switch {
+		default: // a usual element
+			end := len(b) + 30
+			if len(x.Records) > 0 || uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[30]byte)(b[len(b):end:end]), 0
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+			binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+			binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+			binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+			binary.BigEndian.PutUint32(v[o+22:], 0) // AbortedTransactions is empty
+			binary.BigEndian.PutUint32(v[o+26:], 0) // Records is empty
+			o += 30
+			b = b[:len(b)+o]
 			continue
 		}
 		var w []byte
@@ -2410,10 +2535,10 @@ func append_fetchAnswer_Topics_v4(b []byte, all []topicOf[fetched]) []byte {
 }
 
 func append_fetchAnswer_v4(b []byte, x *fetchAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if (x.Code != 0) && !(func() bool {
 		for i := range x.Topics {
 			if x := &x.Topics[i]; !(x == nil) && (func() bool {
@@ -2445,16 +2570,22 @@ func append_fetchAnswer_v4(b []byte, x *fetchAnswer) []byte {
 func append_fetchAnswer_Topics_Partitions_v5(b []byte, all []fetched) []byte {
 	for i := range all {
 		x := &all[i]
-		if len(x.Records) == 0 {
-			var w []byte
-			b, w = kwExtend(b, 38)
-			binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
-			binary.BigEndian.PutUint16(w[4:6], uint16(x.Code))
-			binary.BigEndian.PutUint64(w[6:14], uint64(x.End))
-			binary.BigEndian.PutUint64(w[14:22], uint64(x.End))
-			binary.BigEndian.PutUint64(w[22:30], uint64(x.Start))
-			binary.BigEndian.PutUint32(w[30:34], 0) // AbortedTransactions is empty
-			binary.BigEndian.PutUint32(w[34:38], 0) // Records is empty
+		switch {
+		default: // a usual element
+			end := len(b) + 38
+			if len(x.Records) > 0 || uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[38]byte)(b[len(b):end:end]), 0
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+			binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+			binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+			binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+			binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
+			binary.BigEndian.PutUint32(v[o+30:], 0) // AbortedTransactions is empty
+			binary.BigEndian.PutUint32(v[o+34:], 0) // Records is empty
+			o += 38
+			b = b[:len(b)+o]
 			continue
 		}
 		var w []byte
@@ -2494,10 +2625,10 @@ func append_fetchAnswer_Topics_v5(b []byte, all []topicOf[fetched]) []byte {
 }
 
 func append_fetchAnswer_v5(b []byte, x *fetchAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if (x.Code != 0) && !(func() bool {
 		for i := range x.Topics {
 			if x := &x.Topics[i]; !(x == nil) && (func() bool {
@@ -2527,10 +2658,10 @@ func append_fetchAnswer_v5(b []byte, x *fetchAnswer) []byte {
 }
 
 func append_fetchAnswer_v7(b []byte, x *fetchAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 14)
 	binary.BigEndian.PutUint32(w[0:4], 0) // ThrottleTimeMs
 	binary.BigEndian.PutUint16(w[4:6], uint16(x.Code))
@@ -2547,17 +2678,23 @@ func append_fetchAnswer_v7(b []byte, x *fetchAnswer) []byte {
 func append_fetchAnswer_Topics_Partitions_v11(b []byte, all []fetched) []byte {
 	for i := range all {
 		x := &all[i]
-		if len(x.Records) == 0 {
-			var w []byte
-			b, w = kwExtend(b, 42)
-			binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
-			binary.BigEndian.PutUint16(w[4:6], uint16(x.Code))
-			binary.BigEndian.PutUint64(w[6:14], uint64(x.End))
-			binary.BigEndian.PutUint64(w[14:22], uint64(x.End))
-			binary.BigEndian.PutUint64(w[22:30], uint64(x.Start))
-			binary.BigEndian.PutUint32(w[30:34], 0)          // AbortedTransactions is empty
-			binary.BigEndian.PutUint32(w[34:38], 0xffffffff) // PreferredReadReplica
-			binary.BigEndian.PutUint32(w[38:42], 0)          // Records is empty
+		switch {
+		default: // a usual element
+			end := len(b) + 42
+			if len(x.Records) > 0 || uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[42]byte)(b[len(b):end:end]), 0
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+			binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+			binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+			binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+			binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
+			binary.BigEndian.PutUint32(v[o+30:], 0)          // AbortedTransactions is empty
+			binary.BigEndian.PutUint32(v[o+34:], 0xffffffff) // PreferredReadReplica
+			binary.BigEndian.PutUint32(v[o+38:], 0)          // Records is empty
+			o += 42
+			b = b[:len(b)+o]
 			continue
 		}
 		var w []byte
@@ -2598,10 +2735,10 @@ func append_fetchAnswer_Topics_v11(b []byte, all []topicOf[fetched]) []byte {
 }
 
 func append_fetchAnswer_v11(b []byte, x *fetchAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 14)
 	binary.BigEndian.PutUint32(w[0:4], 0) // ThrottleTimeMs
 	binary.BigEndian.PutUint16(w[4:6], uint16(x.Code))
@@ -2618,18 +2755,24 @@ func append_fetchAnswer_v11(b []byte, x *fetchAnswer) []byte {
 func append_fetchAnswer_Topics_Partitions_v12(b []byte, all []fetched) []byte {
 	for i := range all {
 		x := &all[i]
-		if len(x.Records) == 0 {
-			var w []byte
-			b, w = kwExtend(b, 37)
-			binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
-			binary.BigEndian.PutUint16(w[4:6], uint16(x.Code))
-			binary.BigEndian.PutUint64(w[6:14], uint64(x.End))
-			binary.BigEndian.PutUint64(w[14:22], uint64(x.End))
-			binary.BigEndian.PutUint64(w[22:30], uint64(x.Start))
-			w[30] = 1                                        // AbortedTransactions is empty
-			binary.BigEndian.PutUint32(w[31:35], 0xffffffff) // PreferredReadReplica
-			w[35] = 1                                        // Records is empty
-			w[36] = 0                                        // no tagged fields
+		switch {
+		default: // a usual element
+			end := len(b) + 37
+			if len(x.Records) > 0 || uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[37]byte)(b[len(b):end:end]), 0
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+			binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+			binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+			binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+			binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
+			v[o+30] = 1                                      // AbortedTransactions is empty
+			binary.BigEndian.PutUint32(v[o+31:], 0xffffffff) // PreferredReadReplica
+			v[o+35] = 1                                      // Records is empty
+			v[o+36] = 0                                      // no tagged fields
+			o += 37
+			b = b[:len(b)+o]
 			continue
 		}
 		var w []byte
@@ -2671,10 +2814,10 @@ func append_fetchAnswer_Topics_v12(b []byte, all []topicOf[fetched]) []byte {
 }
 
 func append_fetchAnswer_v12(b []byte, x *fetchAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 11)
 	binary.BigEndian.PutUint32(w[0:4], 0) // ThrottleTimeMs
 	binary.BigEndian.PutUint16(w[4:6], uint16(x.Code))
@@ -2713,10 +2856,10 @@ func append_fetchAnswer_Topics_v13(b []byte, all []topicOf[fetched]) []byte {
 }
 
 func append_fetchAnswer_v13(b []byte, x *fetchAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 11)
 	binary.BigEndian.PutUint32(w[0:4], 0) // ThrottleTimeMs
 	binary.BigEndian.PutUint16(w[4:6], uint16(x.Code))
@@ -2744,11 +2887,12 @@ func (*fetchAnswer) MessageName() string { return "FetchResponse" }
 func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 	switch version {
 	case 0:
-		end := len(dst) + 154
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 154
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[154]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[154]byte)(b[len(b):end:end]), 0
 		if (x.Code != 0) && !(func() bool {
 			for i := range x.Topics {
 				if x := &x.Topics[i]; !(x == nil) && (func() bool {
@@ -2766,7 +2910,7 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}()) {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
 			x := &x.Topics[0]
@@ -2776,24 +2920,24 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
 				o += 14
 				if len(x.Records) > 16382 {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
 				o += 4
 				b = b[:len(b)+o]
 				b = append(b, x.Records...)
@@ -2801,11 +2945,12 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		return b, nil
 	case 1, 2, 3:
-		end := len(dst) + 158
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 158
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[158]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[158]byte)(b[len(b):end:end]), 0
 		if (x.Code != 0) && !(func() bool {
 			for i := range x.Topics {
 				if x := &x.Topics[i]; !(x == nil) && (func() bool {
@@ -2823,8 +2968,8 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}()) {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint32(v[o+4:o+8], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
 		o += 8
 		{
 			x := &x.Topics[0]
@@ -2834,24 +2979,24 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
 				o += 14
 				if len(x.Records) > 16382 {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
 				o += 4
 				b = b[:len(b)+o]
 				b = append(b, x.Records...)
@@ -2859,11 +3004,12 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		return b, nil
 	case 4:
-		end := len(dst) + 170
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 170
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[170]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[170]byte)(b[len(b):end:end]), 0
 		if (x.Code != 0) && !(func() bool {
 			for i := range x.Topics {
 				if x := &x.Topics[i]; !(x == nil) && (func() bool {
@@ -2881,8 +3027,8 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}()) {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint32(v[o+4:o+8], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
 		o += 8
 		{
 			x := &x.Topics[0]
@@ -2892,26 +3038,26 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
-				binary.BigEndian.PutUint32(v[o+22:o+26], 0) // AbortedTransactions is empty
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint32(v[o+22:], 0) // AbortedTransactions is empty
 				o += 26
 				if len(x.Records) > 16382 {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
 				o += 4
 				b = b[:len(b)+o]
 				b = append(b, x.Records...)
@@ -2919,11 +3065,12 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		return b, nil
 	case 5, 6:
-		end := len(dst) + 178
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 178
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[178]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[178]byte)(b[len(b):end:end]), 0
 		if (x.Code != 0) && !(func() bool {
 			for i := range x.Topics {
 				if x := &x.Topics[i]; !(x == nil) && (func() bool {
@@ -2941,8 +3088,8 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}()) {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint32(v[o+4:o+8], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
 		o += 8
 		{
 			x := &x.Topics[0]
@@ -2952,27 +3099,27 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
-				binary.BigEndian.PutUint32(v[o+30:o+34], 0) // AbortedTransactions is empty
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
+				binary.BigEndian.PutUint32(v[o+30:], 0) // AbortedTransactions is empty
 				o += 34
 				if len(x.Records) > 16382 {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
 				o += 4
 				b = b[:len(b)+o]
 				b = append(b, x.Records...)
@@ -2980,15 +3127,16 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		return b, nil
 	case 7, 8, 9, 10:
-		end := len(dst) + 184
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 184
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[184]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 0)  // SessionID
-		binary.BigEndian.PutUint32(v[o+10:o+14], 1) // one element
+		v, o := (*[184]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0)  // SessionID
+		binary.BigEndian.PutUint32(v[o+10:], 1) // one element
 		o += 14
 		{
 			x := &x.Topics[0]
@@ -2998,27 +3146,27 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
-				binary.BigEndian.PutUint32(v[o+30:o+34], 0) // AbortedTransactions is empty
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
+				binary.BigEndian.PutUint32(v[o+30:], 0) // AbortedTransactions is empty
 				o += 34
 				if len(x.Records) > 16382 {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
 				o += 4
 				b = b[:len(b)+o]
 				b = append(b, x.Records...)
@@ -3026,15 +3174,16 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		return b, nil
 	case 11:
-		end := len(dst) + 188
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 188
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[188]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 0)  // SessionID
-		binary.BigEndian.PutUint32(v[o+10:o+14], 1) // one element
+		v, o := (*[188]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0)  // SessionID
+		binary.BigEndian.PutUint32(v[o+10:], 1) // one element
 		o += 14
 		{
 			x := &x.Topics[0]
@@ -3044,28 +3193,28 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
-				binary.BigEndian.PutUint32(v[o+30:o+34], 0)          // AbortedTransactions is empty
-				binary.BigEndian.PutUint32(v[o+34:o+38], 0xffffffff) // PreferredReadReplica
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
+				binary.BigEndian.PutUint32(v[o+30:], 0)          // AbortedTransactions is empty
+				binary.BigEndian.PutUint32(v[o+34:], 0xffffffff) // PreferredReadReplica
 				o += 38
 				if len(x.Records) > 16382 {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
 				o += 4
 				b = b[:len(b)+o]
 				b = append(b, x.Records...)
@@ -3073,15 +3222,16 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		return b, nil
 	case 12:
-		end := len(dst) + 176
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 176
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[176]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 0) // SessionID
-		v[o+10] = 2                                // one element
+		v, o := (*[176]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0) // SessionID
+		v[o+10] = 2                            // one element
 		o += 11
 		{
 			x := &x.Topics[0]
@@ -3101,13 +3251,13 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
-				v[o+30] = 1                                          // AbortedTransactions is empty
-				binary.BigEndian.PutUint32(v[o+31:o+35], 0xffffffff) // PreferredReadReplica
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
+				v[o+30] = 1                                      // AbortedTransactions is empty
+				binary.BigEndian.PutUint32(v[o+31:], 0xffffffff) // PreferredReadReplica
 				o += 35
 				if len(x.Records) > 16382 {
 					break
@@ -3122,15 +3272,16 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		b = append(b, 0) // no tagged fields
 		return b, nil
 	case 13, 14, 15, 16, 17, 18:
-		end := len(dst) + 65
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 65
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[65]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 0) // SessionID
-		v[o+10] = 2                                // one element
+		v, o := (*[65]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0) // SessionID
+		v[o+10] = 2                            // one element
 		o += 11
 		{
 			x := &x.Topics[0]
@@ -3138,20 +3289,20 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 			if len(x.Name) > 0 {
 				break
 			}
-			binary.BigEndian.PutUint64(v[o+0:o+8], 0)  // TopicID
-			binary.BigEndian.PutUint64(v[o+8:o+16], 0) // TopicID
-			v[o+16] = 2                                // one element
+			binary.BigEndian.PutUint64(v[o+0:], 0) // TopicID
+			binary.BigEndian.PutUint64(v[o+8:], 0) // TopicID
+			v[o+16] = 2                            // one element
 			o += 17
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
-				v[o+30] = 1                                          // AbortedTransactions is empty
-				binary.BigEndian.PutUint32(v[o+31:o+35], 0xffffffff) // PreferredReadReplica
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
+				v[o+30] = 1                                      // AbortedTransactions is empty
+				binary.BigEndian.PutUint32(v[o+31:], 0xffffffff) // PreferredReadReplica
 				o += 35
 				if len(x.Records) > 16382 {
 					break
@@ -3197,12 +3348,13 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
 	case 0:
-		end := len(dst) + 162
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 162
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[162]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[162]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
 		if (x.Code != 0) && !(func() bool {
@@ -3222,7 +3374,7 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 		}()) {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
 			x := &x.Topics[0]
@@ -3232,24 +3384,24 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
 				o += 14
 				if len(x.Records) > 16382 {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
 				o += 4
 				b = b[:len(b)+o]
 				b = append(b, x.Records...)
@@ -3258,12 +3410,13 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 1, 2, 3:
-		end := len(dst) + 166
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 166
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[166]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[166]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
 		if (x.Code != 0) && !(func() bool {
@@ -3283,8 +3436,8 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 		}()) {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint32(v[o+4:o+8], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
 		o += 8
 		{
 			x := &x.Topics[0]
@@ -3294,24 +3447,24 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
 				o += 14
 				if len(x.Records) > 16382 {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
 				o += 4
 				b = b[:len(b)+o]
 				b = append(b, x.Records...)
@@ -3320,12 +3473,13 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 4:
-		end := len(dst) + 178
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 178
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[178]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[178]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
 		if (x.Code != 0) && !(func() bool {
@@ -3345,8 +3499,8 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 		}()) {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint32(v[o+4:o+8], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
 		o += 8
 		{
 			x := &x.Topics[0]
@@ -3356,26 +3510,26 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
-				binary.BigEndian.PutUint32(v[o+22:o+26], 0) // AbortedTransactions is empty
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint32(v[o+22:], 0) // AbortedTransactions is empty
 				o += 26
 				if len(x.Records) > 16382 {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
 				o += 4
 				b = b[:len(b)+o]
 				b = append(b, x.Records...)
@@ -3384,12 +3538,13 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 5, 6:
-		end := len(dst) + 186
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 186
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[186]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[186]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
 		if (x.Code != 0) && !(func() bool {
@@ -3409,8 +3564,8 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 		}()) {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint32(v[o+4:o+8], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
 		o += 8
 		{
 			x := &x.Topics[0]
@@ -3420,27 +3575,27 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
-				binary.BigEndian.PutUint32(v[o+30:o+34], 0) // AbortedTransactions is empty
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
+				binary.BigEndian.PutUint32(v[o+30:], 0) // AbortedTransactions is empty
 				o += 34
 				if len(x.Records) > 16382 {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
 				o += 4
 				b = b[:len(b)+o]
 				b = append(b, x.Records...)
@@ -3449,18 +3604,19 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 7, 8, 9, 10:
-		end := len(dst) + 192
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 192
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[192]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[192]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 0)  // SessionID
-		binary.BigEndian.PutUint32(v[o+10:o+14], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0)  // SessionID
+		binary.BigEndian.PutUint32(v[o+10:], 1) // one element
 		o += 14
 		{
 			x := &x.Topics[0]
@@ -3470,27 +3626,27 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
-				binary.BigEndian.PutUint32(v[o+30:o+34], 0) // AbortedTransactions is empty
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
+				binary.BigEndian.PutUint32(v[o+30:], 0) // AbortedTransactions is empty
 				o += 34
 				if len(x.Records) > 16382 {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
 				o += 4
 				b = b[:len(b)+o]
 				b = append(b, x.Records...)
@@ -3499,18 +3655,19 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 11:
-		end := len(dst) + 196
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 196
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[196]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[196]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 0)  // SessionID
-		binary.BigEndian.PutUint32(v[o+10:o+14], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0)  // SessionID
+		binary.BigEndian.PutUint32(v[o+10:], 1) // one element
 		o += 14
 		{
 			x := &x.Topics[0]
@@ -3520,28 +3677,28 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
-				binary.BigEndian.PutUint32(v[o+30:o+34], 0)          // AbortedTransactions is empty
-				binary.BigEndian.PutUint32(v[o+34:o+38], 0xffffffff) // PreferredReadReplica
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
+				binary.BigEndian.PutUint32(v[o+30:], 0)          // AbortedTransactions is empty
+				binary.BigEndian.PutUint32(v[o+34:], 0xffffffff) // PreferredReadReplica
 				o += 38
 				if len(x.Records) > 16382 {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
 				o += 4
 				b = b[:len(b)+o]
 				b = append(b, x.Records...)
@@ -3550,19 +3707,20 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 12:
-		end := len(dst) + 185
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 185
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[185]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[185]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		v[o+8] = 0 // no tagged fields in the header
 		o += 9
 		stored = o
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 0) // SessionID
-		v[o+10] = 2                                // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0) // SessionID
+		v[o+10] = 2                            // one element
 		o += 11
 		{
 			x := &x.Topics[0]
@@ -3582,13 +3740,13 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
-				v[o+30] = 1                                          // AbortedTransactions is empty
-				binary.BigEndian.PutUint32(v[o+31:o+35], 0xffffffff) // PreferredReadReplica
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
+				v[o+30] = 1                                      // AbortedTransactions is empty
+				binary.BigEndian.PutUint32(v[o+31:], 0xffffffff) // PreferredReadReplica
 				o += 35
 				if len(x.Records) > 16382 {
 					break
@@ -3604,19 +3762,20 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 13, 14, 15, 16, 17, 18:
-		end := len(dst) + 74
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 74
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[74]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[74]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		v[o+8] = 0 // no tagged fields in the header
 		o += 9
 		stored = o
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 0) // SessionID
-		v[o+10] = 2                                // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0) // SessionID
+		v[o+10] = 2                            // one element
 		o += 11
 		{
 			x := &x.Topics[0]
@@ -3624,20 +3783,20 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 			if len(x.Name) > 0 {
 				break
 			}
-			binary.BigEndian.PutUint64(v[o+0:o+8], 0)  // TopicID
-			binary.BigEndian.PutUint64(v[o+8:o+16], 0) // TopicID
-			v[o+16] = 2                                // one element
+			binary.BigEndian.PutUint64(v[o+0:], 0) // TopicID
+			binary.BigEndian.PutUint64(v[o+8:], 0) // TopicID
+			v[o+16] = 2                            // one element
 			o += 17
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
-				v[o+30] = 1                                          // AbortedTransactions is empty
-				binary.BigEndian.PutUint32(v[o+31:o+35], 0xffffffff) // PreferredReadReplica
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
+				v[o+30] = 1                                      // AbortedTransactions is empty
+				binary.BigEndian.PutUint32(v[o+31:], 0xffffffff) // PreferredReadReplica
 				o += 35
 				if len(x.Records) > 16382 {
 					break
@@ -3749,6 +3908,36 @@ func append_listAnswer_Groups_v0(b []byte, all []*group) []byte {
 		if x == nil {
 			return nil
 		}
+		switch {
+		default: // a usual element
+			end := len(b) + 256
+			if uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[256]byte)(b[len(b):end:end]), 0
+			{
+				s := []byte(x.ID)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.ProtocolType)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			b = b[:len(b)+o]
+			continue
+		}
 		if b = kwString(b, []byte(x.ID), false); b == nil {
 			return nil
 		}
@@ -3760,10 +3949,10 @@ func append_listAnswer_Groups_v0(b []byte, all []*group) []byte {
 }
 
 func append_listAnswer_v0(b []byte, x *listAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 6)
 	binary.BigEndian.PutUint16(w[0:2], uint16(x.Code))
 	binary.BigEndian.PutUint32(w[2:6], uint32(len(x.Groups)))
@@ -3776,10 +3965,10 @@ func append_listAnswer_v0(b []byte, x *listAnswer) []byte {
 }
 
 func append_listAnswer_v1(b []byte, x *listAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 10)
 	binary.BigEndian.PutUint32(w[0:4], 0) // ThrottleTimeMs
 	binary.BigEndian.PutUint16(w[4:6], uint16(x.Code))
@@ -3797,6 +3986,38 @@ func append_listAnswer_Groups_v3(b []byte, all []*group) []byte {
 		if x == nil {
 			return nil
 		}
+		switch {
+		default: // a usual element
+			end := len(b) + 255
+			if uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[255]byte)(b[len(b):end:end]), 0
+			{
+				s := []byte(x.ID)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.ProtocolType)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+			b = b[:len(b)+o]
+			continue
+		}
 		if b = kwString(b, []byte(x.ID), true); b == nil {
 			return nil
 		}
@@ -3809,10 +4030,10 @@ func append_listAnswer_Groups_v3(b []byte, all []*group) []byte {
 }
 
 func append_listAnswer_v3(b []byte, x *listAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 7)
 	binary.BigEndian.PutUint32(w[0:4], 0) // ThrottleTimeMs
 	binary.BigEndian.PutUint16(w[4:6], uint16(x.Code))
@@ -3832,6 +4053,48 @@ func append_listAnswer_Groups_v4(b []byte, all []*group) []byte {
 		if x == nil {
 			return nil
 		}
+		switch {
+		default: // a usual element
+			end := len(b) + 382
+			if uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[382]byte)(b[len(b):end:end]), 0
+			{
+				s := []byte(x.ID)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.ProtocolType)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.State)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+			b = b[:len(b)+o]
+			continue
+		}
 		if b = kwString(b, []byte(x.ID), true); b == nil {
 			return nil
 		}
@@ -3847,10 +4110,10 @@ func append_listAnswer_Groups_v4(b []byte, all []*group) []byte {
 }
 
 func append_listAnswer_v4(b []byte, x *listAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 7)
 	binary.BigEndian.PutUint32(w[0:4], 0) // ThrottleTimeMs
 	binary.BigEndian.PutUint16(w[4:6], uint16(x.Code))
@@ -3870,6 +4133,58 @@ func append_listAnswer_Groups_v5(b []byte, all []*group) []byte {
 		if x == nil {
 			return nil
 		}
+		switch {
+		default: // a usual element
+			end := len(b) + 509
+			if uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[509]byte)(b[len(b):end:end]), 0
+			{
+				s := []byte(x.ID)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.ProtocolType)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.State)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.Type)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+			b = b[:len(b)+o]
+			continue
+		}
 		if b = kwString(b, []byte(x.ID), true); b == nil {
 			return nil
 		}
@@ -3888,10 +4203,10 @@ func append_listAnswer_Groups_v5(b []byte, all []*group) []byte {
 }
 
 func append_listAnswer_v5(b []byte, x *listAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 7)
 	binary.BigEndian.PutUint32(w[0:4], 0) // ThrottleTimeMs
 	binary.BigEndian.PutUint16(w[4:6], uint16(x.Code))
@@ -3918,13 +4233,14 @@ func (*listAnswer) MessageName() string { return "ListGroupsResponse" }
 func (x *listAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 	switch version {
 	case 0:
-		end := len(dst) + 262
-		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 262
+		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[262]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint16(v[o+0:o+2], uint16(x.Code))
-		binary.BigEndian.PutUint32(v[o+2:o+6], 1) // one element
+		v, o := (*[262]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+2:], 1) // one element
 		o += 6
 		{
 			x := x.Groups[0]
@@ -3934,7 +4250,7 @@ func (x *listAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
@@ -3944,7 +4260,7 @@ func (x *listAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
@@ -3953,14 +4269,15 @@ func (x *listAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		b = b[:len(b)+o]
 		return b, nil
 	case 1, 2:
-		end := len(dst) + 266
-		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 266
+		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[266]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 1) // one element
+		v, o := (*[266]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 1) // one element
 		o += 10
 		{
 			x := x.Groups[0]
@@ -3970,7 +4287,7 @@ func (x *listAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
@@ -3980,7 +4297,7 @@ func (x *listAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
@@ -3989,13 +4306,14 @@ func (x *listAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		b = b[:len(b)+o]
 		return b, nil
 	case 3:
-		end := len(dst) + 263
-		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 263
+		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[263]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+		v, o := (*[263]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
 		v[o+6] = 2 // one element
 		o += 7
 		{
@@ -4029,13 +4347,14 @@ func (x *listAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		b = b[:len(b)+o]
 		return b, nil
 	case 4:
-		end := len(dst) + 390
-		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 390
+		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[390]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+		v, o := (*[390]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
 		v[o+6] = 2 // one element
 		o += 7
 		{
@@ -4079,13 +4398,14 @@ func (x *listAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		b = b[:len(b)+o]
 		return b, nil
 	case 5:
-		end := len(dst) + 517
-		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 517
+		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[517]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+		v, o := (*[517]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
 		v[o+6] = 2 // one element
 		o += 7
 		{
@@ -4164,16 +4484,17 @@ func (x *listAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
 	case 0:
-		end := len(dst) + 270
-		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || h.Key != fastcodec.ListGroups || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 270
+		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || h.Key != fastcodec.ListGroups || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[270]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[270]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
-		binary.BigEndian.PutUint16(v[o+0:o+2], uint16(x.Code))
-		binary.BigEndian.PutUint32(v[o+2:o+6], 1) // one element
+		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+2:], 1) // one element
 		o += 6
 		{
 			x := x.Groups[0]
@@ -4183,7 +4504,7 @@ func (x *listAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
@@ -4193,7 +4514,7 @@ func (x *listAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
@@ -4203,17 +4524,18 @@ func (x *listAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 1, 2:
-		end := len(dst) + 274
-		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || h.Key != fastcodec.ListGroups || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 274
+		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || h.Key != fastcodec.ListGroups || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[274]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[274]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 1) // one element
 		o += 10
 		{
 			x := x.Groups[0]
@@ -4223,7 +4545,7 @@ func (x *listAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
@@ -4233,7 +4555,7 @@ func (x *listAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
@@ -4243,17 +4565,18 @@ func (x *listAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 3:
-		end := len(dst) + 272
-		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || h.Key != fastcodec.ListGroups || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 272
+		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || h.Key != fastcodec.ListGroups || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[272]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[272]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		v[o+8] = 0 // no tagged fields in the header
 		o += 9
 		stored = o
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
 		v[o+6] = 2 // one element
 		o += 7
 		{
@@ -4288,17 +4611,18 @@ func (x *listAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 4:
-		end := len(dst) + 399
-		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || h.Key != fastcodec.ListGroups || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 399
+		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || h.Key != fastcodec.ListGroups || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[399]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[399]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		v[o+8] = 0 // no tagged fields in the header
 		o += 9
 		stored = o
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
 		v[o+6] = 2 // one element
 		o += 7
 		{
@@ -4343,17 +4667,18 @@ func (x *listAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 5:
-		end := len(dst) + 526
-		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || h.Key != fastcodec.ListGroups || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 526
+		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || h.Key != fastcodec.ListGroups || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[526]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[526]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		v[o+8] = 0 // no tagged fields in the header
 		o += 9
 		stored = o
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
 		v[o+6] = 2 // one element
 		o += 7
 		{
@@ -4476,20 +4801,20 @@ func fill_listAnswer_Groups(d *listgroups.ResponseGroupData, x *group, version i
 }
 
 func append_heartbeatAnswer_v0(b []byte, x *heartbeatAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 2)
 	binary.BigEndian.PutUint16(w[0:2], uint16(x.Code))
 	return b
 }
 
 func append_heartbeatAnswer_v1(b []byte, x *heartbeatAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 6)
 	binary.BigEndian.PutUint32(w[0:4], 0) // ThrottleTimeMs
 	binary.BigEndian.PutUint16(w[4:6], uint16(x.Code))
@@ -4497,10 +4822,10 @@ func append_heartbeatAnswer_v1(b []byte, x *heartbeatAnswer) []byte {
 }
 
 func append_heartbeatAnswer_v4(b []byte, x *heartbeatAnswer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 7)
 	binary.BigEndian.PutUint32(w[0:4], 0) // ThrottleTimeMs
 	binary.BigEndian.PutUint16(w[4:6], uint16(x.Code))
@@ -4520,34 +4845,37 @@ func (*heartbeatAnswer) MessageName() string { return "HeartbeatResponse" }
 func (x *heartbeatAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 	switch version {
 	case 0:
-		end := len(dst) + 2
-		if x == nil || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 2
+		if x == nil || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[2]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint16(v[o+0:o+2], uint16(x.Code))
+		v, o := (*[2]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Code))
 		o += 2
 		b = b[:len(b)+o]
 		return b, nil
 	case 1, 2, 3:
-		end := len(dst) + 6
-		if x == nil || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 6
+		if x == nil || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[6]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+		v, o := (*[6]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
 		o += 6
 		b = b[:len(b)+o]
 		return b, nil
 	case 4:
-		end := len(dst) + 7
-		if x == nil || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 7
+		if x == nil || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[7]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+		v, o := (*[7]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
 		v[o+6] = 0 // no tagged fields
 		o += 7
 		b = b[:len(b)+o]
@@ -4574,46 +4902,49 @@ func (x *heartbeatAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderDat
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
 	case 0:
-		end := len(dst) + 10
-		if x == nil || h.Key != fastcodec.Heartbeat || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 10
+		if x == nil || h.Key != fastcodec.Heartbeat || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[10]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[10]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
-		binary.BigEndian.PutUint16(v[o+0:o+2], uint16(x.Code))
+		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Code))
 		o += 2
 		b = b[:len(b)+o]
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 1, 2, 3:
-		end := len(dst) + 14
-		if x == nil || h.Key != fastcodec.Heartbeat || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 14
+		if x == nil || h.Key != fastcodec.Heartbeat || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[14]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[14]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
 		o += 6
 		b = b[:len(b)+o]
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 4:
-		end := len(dst) + 16
-		if x == nil || h.Key != fastcodec.Heartbeat || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 16
+		if x == nil || h.Key != fastcodec.Heartbeat || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[16]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[16]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		v[o+8] = 0 // no tagged fields in the header
 		o += 9
 		stored = o
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
 		v[o+6] = 0 // no tagged fields
 		o += 7
 		b = b[:len(b)+o]

@@ -165,11 +165,12 @@ func (*quorumRequest) MessageName() string { return "DescribeQuorumRequest" }
 func (x *quorumRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 	switch version {
 	case 0, 1, 2:
-		end := len(dst) + 136
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 136
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[136]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[136]byte)(b[len(b):end:end]), 0
 		v[o+0] = 2 // one element
 		o += 1
 		{
@@ -190,7 +191,7 @@ func (x *quorumRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				v[o+4] = 0 // no tagged fields
 				o += 5
 			}
@@ -219,20 +220,21 @@ func (x *quorumRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) 
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
 	case 0, 1, 2:
-		end := len(dst) + 277
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.DescribeQuorum || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 277
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.DescribeQuorum || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[277]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 55<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[277]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 55<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -260,7 +262,7 @@ func (x *quorumRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) 
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				v[o+4] = 0 // no tagged fields
 				o += 5
 			}
@@ -388,10 +390,10 @@ func append_produceRequest_Topics_v0(b []byte, all []topic[batch]) []byte {
 }
 
 func append_produceRequest_v0(b []byte, x *produceRequest) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 10)
 	binary.BigEndian.PutUint16(w[0:2], uint16(x.Acks))
 	binary.BigEndian.PutUint32(w[2:6], uint32(x.TimeoutMs))
@@ -405,10 +407,10 @@ func append_produceRequest_v0(b []byte, x *produceRequest) []byte {
 }
 
 func append_produceRequest_v3(b []byte, x *produceRequest) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 12)
 	binary.BigEndian.PutUint16(w[0:2], 0xffff) // TransactionalID is null
 	binary.BigEndian.PutUint16(w[2:4], uint16(x.Acks))
@@ -465,10 +467,10 @@ func append_produceRequest_Topics_v9(b []byte, all []topic[batch]) []byte {
 }
 
 func append_produceRequest_v9(b []byte, x *produceRequest) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 8)
 	w[0] = 0 // TransactionalID is null
 	binary.BigEndian.PutUint16(w[1:3], uint16(x.Acks))
@@ -506,10 +508,10 @@ func append_produceRequest_Topics_v13(b []byte, all []topic[batch]) []byte {
 }
 
 func append_produceRequest_v13(b []byte, x *produceRequest) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 8)
 	w[0] = 0 // TransactionalID is null
 	binary.BigEndian.PutUint16(w[1:3], uint16(x.Acks))
@@ -537,14 +539,15 @@ func (*produceRequest) MessageName() string { return "ProduceRequest" }
 func (x *produceRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 	switch version {
 	case 0, 1, 2:
-		end := len(dst) + 150
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 150
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[150]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint16(v[o+0:o+2], uint16(x.Acks))
-		binary.BigEndian.PutUint32(v[o+2:o+6], uint32(x.TimeoutMs))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 1) // one element
+		v, o := (*[150]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+2:], uint32(x.TimeoutMs))
+		binary.BigEndian.PutUint32(v[o+6:], 1) // one element
 		o += 10
 		{
 			x := &x.Topics[0]
@@ -557,17 +560,17 @@ func (x *produceRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
 				o += 4
 				if len(x.Records) > 16382 {
 					break
@@ -575,7 +578,7 @@ func (x *produceRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if x.Records == nil {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
 				o += 4
 				b = b[:len(b)+o]
 				b = append(b, x.Records...)
@@ -583,15 +586,16 @@ func (x *produceRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		return b, nil
 	case 3, 4, 5, 6, 7, 8:
-		end := len(dst) + 152
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 152
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[152]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint16(v[o+0:o+2], 0xffff) // TransactionalID is null
-		binary.BigEndian.PutUint16(v[o+2:o+4], uint16(x.Acks))
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.TimeoutMs))
-		binary.BigEndian.PutUint32(v[o+8:o+12], 1) // one element
+		v, o := (*[152]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint16(v[o+0:], 0xffff) // TransactionalID is null
+		binary.BigEndian.PutUint16(v[o+2:], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.TimeoutMs))
+		binary.BigEndian.PutUint32(v[o+8:], 1) // one element
 		o += 12
 		{
 			x := &x.Topics[0]
@@ -604,17 +608,17 @@ func (x *produceRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
 				o += 4
 				if len(x.Records) > 16382 {
 					break
@@ -622,7 +626,7 @@ func (x *produceRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if x.Records == nil {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
 				o += 4
 				b = b[:len(b)+o]
 				b = append(b, x.Records...)
@@ -630,14 +634,15 @@ func (x *produceRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		return b, nil
 	case 9, 10, 11, 12:
-		end := len(dst) + 142
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 142
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[142]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[142]byte)(b[len(b):end:end]), 0
 		v[o+0] = 0 // TransactionalID is null
-		binary.BigEndian.PutUint16(v[o+1:o+3], uint16(x.Acks))
-		binary.BigEndian.PutUint32(v[o+3:o+7], uint32(x.TimeoutMs))
+		binary.BigEndian.PutUint16(v[o+1:], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+3:], uint32(x.TimeoutMs))
 		v[o+7] = 2 // one element
 		o += 8
 		{
@@ -661,7 +666,7 @@ func (x *produceRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
 				o += 4
 				if len(x.Records) > 16382 {
 					break
@@ -679,14 +684,15 @@ func (x *produceRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 		b = append(b, 0) // no tagged fields
 		return b, nil
 	case 13:
-		end := len(dst) + 31
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 31
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[31]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[31]byte)(b[len(b):end:end]), 0
 		v[o+0] = 0 // TransactionalID is null
-		binary.BigEndian.PutUint16(v[o+1:o+3], uint16(x.Acks))
-		binary.BigEndian.PutUint32(v[o+3:o+7], uint32(x.TimeoutMs))
+		binary.BigEndian.PutUint16(v[o+1:], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+3:], uint32(x.TimeoutMs))
 		v[o+7] = 2 // one element
 		o += 8
 		{
@@ -695,13 +701,13 @@ func (x *produceRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
 				break
 			}
-			*(*[16]byte)(v[o+0 : o+16]) = x.ID
+			*(*[16]byte)(v[o+0:]) = x.ID
 			v[o+16] = 2 // one element
 			o += 17
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
 				o += 4
 				if len(x.Records) > 16382 {
 					break
@@ -742,28 +748,29 @@ func (x *produceRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData)
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
 	case 0, 1, 2:
-		end := len(dst) + 290
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 290
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[290]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 0<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[290]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 0<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
 		stored = o
-		binary.BigEndian.PutUint16(v[o+0:o+2], uint16(x.Acks))
-		binary.BigEndian.PutUint32(v[o+2:o+6], uint32(x.TimeoutMs))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 1) // one element
+		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+2:], uint32(x.TimeoutMs))
+		binary.BigEndian.PutUint32(v[o+6:], 1) // one element
 		o += 10
 		{
 			x := &x.Topics[0]
@@ -776,17 +783,17 @@ func (x *produceRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData)
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
 				o += 4
 				if len(x.Records) > 16382 {
 					break
@@ -794,7 +801,7 @@ func (x *produceRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData)
 				if x.Records == nil {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
 				o += 4
 				b = b[:len(b)+o]
 				b = append(b, x.Records...)
@@ -803,29 +810,30 @@ func (x *produceRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData)
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 3, 4, 5, 6, 7, 8:
-		end := len(dst) + 292
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 292
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[292]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 0<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[292]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 0<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
 		stored = o
-		binary.BigEndian.PutUint16(v[o+0:o+2], 0xffff) // TransactionalID is null
-		binary.BigEndian.PutUint16(v[o+2:o+4], uint16(x.Acks))
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.TimeoutMs))
-		binary.BigEndian.PutUint32(v[o+8:o+12], 1) // one element
+		binary.BigEndian.PutUint16(v[o+0:], 0xffff) // TransactionalID is null
+		binary.BigEndian.PutUint16(v[o+2:], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.TimeoutMs))
+		binary.BigEndian.PutUint32(v[o+8:], 1) // one element
 		o += 12
 		{
 			x := &x.Topics[0]
@@ -838,17 +846,17 @@ func (x *produceRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData)
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
 				o += 4
 				if len(x.Records) > 16382 {
 					break
@@ -856,7 +864,7 @@ func (x *produceRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData)
 				if x.Records == nil {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
 				o += 4
 				b = b[:len(b)+o]
 				b = append(b, x.Records...)
@@ -865,20 +873,21 @@ func (x *produceRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData)
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 9, 10, 11, 12:
-		end := len(dst) + 283
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 283
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[283]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 0<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[283]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 0<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -887,8 +896,8 @@ func (x *produceRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData)
 		o += 1
 		stored = o
 		v[o+0] = 0 // TransactionalID is null
-		binary.BigEndian.PutUint16(v[o+1:o+3], uint16(x.Acks))
-		binary.BigEndian.PutUint32(v[o+3:o+7], uint32(x.TimeoutMs))
+		binary.BigEndian.PutUint16(v[o+1:], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+3:], uint32(x.TimeoutMs))
 		v[o+7] = 2 // one element
 		o += 8
 		{
@@ -912,7 +921,7 @@ func (x *produceRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData)
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
 				o += 4
 				if len(x.Records) > 16382 {
 					break
@@ -931,20 +940,21 @@ func (x *produceRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData)
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 13:
-		end := len(dst) + 172
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 172
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[172]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 0<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[172]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 0<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -953,8 +963,8 @@ func (x *produceRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData)
 		o += 1
 		stored = o
 		v[o+0] = 0 // TransactionalID is null
-		binary.BigEndian.PutUint16(v[o+1:o+3], uint16(x.Acks))
-		binary.BigEndian.PutUint32(v[o+3:o+7], uint32(x.TimeoutMs))
+		binary.BigEndian.PutUint16(v[o+1:], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+3:], uint32(x.TimeoutMs))
 		v[o+7] = 2 // one element
 		o += 8
 		{
@@ -963,13 +973,13 @@ func (x *produceRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData)
 			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
 				break
 			}
-			*(*[16]byte)(v[o+0 : o+16]) = x.ID
+			*(*[16]byte)(v[o+0:]) = x.ID
 			v[o+16] = 2 // one element
 			o += 17
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
 				o += 4
 				if len(x.Records) > 16382 {
 					break
@@ -1103,10 +1113,10 @@ func append_fetchRequest_Topics_v0(b []byte, all []topic[position]) []byte {
 }
 
 func append_fetchRequest_v0(b []byte, x *fetchRequest) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if x.Session != 0 {
 		return nil
 	}
@@ -1124,10 +1134,10 @@ func append_fetchRequest_v0(b []byte, x *fetchRequest) []byte {
 }
 
 func append_fetchRequest_v3(b []byte, x *fetchRequest) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if x.Session != 0 {
 		return nil
 	}
@@ -1146,10 +1156,10 @@ func append_fetchRequest_v3(b []byte, x *fetchRequest) []byte {
 }
 
 func append_fetchRequest_v4(b []byte, x *fetchRequest) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if x.Session != 0 {
 		return nil
 	}
@@ -1203,10 +1213,10 @@ func append_fetchRequest_Topics_v5(b []byte, all []topic[position]) []byte {
 }
 
 func append_fetchRequest_v5(b []byte, x *fetchRequest) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if x.Session != 0 {
 		return nil
 	}
@@ -1226,10 +1236,10 @@ func append_fetchRequest_v5(b []byte, x *fetchRequest) []byte {
 }
 
 func append_fetchRequest_v7(b []byte, x *fetchRequest) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 29)
 	binary.BigEndian.PutUint32(w[0:4], 0xffffffff) // ReplicaID
 	binary.BigEndian.PutUint32(w[4:8], uint32(x.MaxWaitMs))
@@ -1285,10 +1295,10 @@ func append_fetchRequest_Topics_v9(b []byte, all []topic[position]) []byte {
 }
 
 func append_fetchRequest_v9(b []byte, x *fetchRequest) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 29)
 	binary.BigEndian.PutUint32(w[0:4], 0xffffffff) // ReplicaID
 	binary.BigEndian.PutUint32(w[4:8], uint32(x.MaxWaitMs))
@@ -1309,10 +1319,10 @@ func append_fetchRequest_v9(b []byte, x *fetchRequest) []byte {
 }
 
 func append_fetchRequest_v11(b []byte, x *fetchRequest) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 29)
 	binary.BigEndian.PutUint32(w[0:4], 0xffffffff) // ReplicaID
 	binary.BigEndian.PutUint32(w[4:8], uint32(x.MaxWaitMs))
@@ -1373,10 +1383,10 @@ func append_fetchRequest_Topics_v12(b []byte, all []topic[position]) []byte {
 }
 
 func append_fetchRequest_v12(b []byte, x *fetchRequest) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 26)
 	binary.BigEndian.PutUint32(w[0:4], 0xffffffff) // ReplicaID
 	binary.BigEndian.PutUint32(w[4:8], uint32(x.MaxWaitMs))
@@ -1422,10 +1432,10 @@ func append_fetchRequest_Topics_v13(b []byte, all []topic[position]) []byte {
 }
 
 func append_fetchRequest_v13(b []byte, x *fetchRequest) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 26)
 	binary.BigEndian.PutUint32(w[0:4], 0xffffffff) // ReplicaID
 	binary.BigEndian.PutUint32(w[4:8], uint32(x.MaxWaitMs))
@@ -1450,10 +1460,10 @@ func append_fetchRequest_v13(b []byte, x *fetchRequest) []byte {
 }
 
 func append_fetchRequest_v15(b []byte, x *fetchRequest) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 22)
 	binary.BigEndian.PutUint32(w[0:4], uint32(x.MaxWaitMs))
 	binary.BigEndian.PutUint32(w[4:8], uint32(x.MinBytes))
@@ -1488,18 +1498,19 @@ func (*fetchRequest) MessageName() string { return "FetchRequest" }
 func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 	switch version {
 	case 0, 1, 2:
-		end := len(dst) + 164
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 164
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[164]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[164]byte)(b[len(b):end:end]), 0
 		if x.Session != 0 {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+12:o+16], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:], 1) // one element
 		o += 16
 		{
 			x := &x.Topics[0]
@@ -1512,38 +1523,39 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Offset))
-				binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
 				o += 16
 			}
 		}
 		b = b[:len(b)+o]
 		return b, nil
 	case 3:
-		end := len(dst) + 168
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 168
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[168]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[168]byte)(b[len(b):end:end]), 0
 		if x.Session != 0 {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
-		binary.BigEndian.PutUint32(v[o+16:o+20], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
+		binary.BigEndian.PutUint32(v[o+16:], 1) // one element
 		o += 20
 		{
 			x := &x.Topics[0]
@@ -1556,39 +1568,40 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Offset))
-				binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
 				o += 16
 			}
 		}
 		b = b[:len(b)+o]
 		return b, nil
 	case 4:
-		end := len(dst) + 169
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 169
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[169]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[169]byte)(b[len(b):end:end]), 0
 		if x.Session != 0 {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
-		v[o+16] = 0                                 // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+17:o+21], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
+		v[o+16] = 0                             // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:], 1) // one element
 		o += 21
 		{
 			x := &x.Topics[0]
@@ -1601,39 +1614,40 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Offset))
-				binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
 				o += 16
 			}
 		}
 		b = b[:len(b)+o]
 		return b, nil
 	case 5, 6:
-		end := len(dst) + 177
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 177
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[177]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[177]byte)(b[len(b):end:end]), 0
 		if x.Session != 0 {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
-		v[o+16] = 0                                 // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+17:o+21], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
+		v[o+16] = 0                             // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:], 1) // one element
 		o += 21
 		{
 			x := &x.Topics[0]
@@ -1646,39 +1660,40 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Offset))
-				binary.BigEndian.PutUint64(v[o+12:o+20], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+20:o+24], uint32(x.MaxBytes))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+12:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+20:], uint32(x.MaxBytes))
 				o += 24
 			}
 		}
 		b = b[:len(b)+o]
 		return b, nil
 	case 7, 8:
-		end := len(dst) + 189
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 189
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[189]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+		v, o := (*[189]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
 		v[o+16] = 0 // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+17:o+21], uint32(x.Session))
-		binary.BigEndian.PutUint32(v[o+21:o+25], uint32(x.Epoch))
-		binary.BigEndian.PutUint32(v[o+25:o+29], 1) // one element
+		binary.BigEndian.PutUint32(v[o+17:], uint32(x.Session))
+		binary.BigEndian.PutUint32(v[o+21:], uint32(x.Epoch))
+		binary.BigEndian.PutUint32(v[o+25:], 1) // one element
 		o += 29
 		{
 			x := &x.Topics[0]
@@ -1691,41 +1706,42 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Offset))
-				binary.BigEndian.PutUint64(v[o+12:o+20], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+20:o+24], uint32(x.MaxBytes))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+12:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+20:], uint32(x.MaxBytes))
 				o += 24
 			}
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ForgottenTopicsData is empty
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ForgottenTopicsData is empty
 		o += 4
 		b = b[:len(b)+o]
 		return b, nil
 	case 9, 10:
-		end := len(dst) + 193
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 193
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[193]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+		v, o := (*[193]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
 		v[o+16] = 0 // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+17:o+21], uint32(x.Session))
-		binary.BigEndian.PutUint32(v[o+21:o+25], uint32(x.Epoch))
-		binary.BigEndian.PutUint32(v[o+25:o+29], 1) // one element
+		binary.BigEndian.PutUint32(v[o+17:], uint32(x.Session))
+		binary.BigEndian.PutUint32(v[o+21:], uint32(x.Epoch))
+		binary.BigEndian.PutUint32(v[o+25:], 1) // one element
 		o += 29
 		{
 			x := &x.Topics[0]
@@ -1738,42 +1754,43 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
-				binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Epoch))
-				binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.Offset))
-				binary.BigEndian.PutUint64(v[o+16:o+24], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+24:o+28], uint32(x.MaxBytes))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				binary.BigEndian.PutUint32(v[o+4:], uint32(x.Epoch))
+				binary.BigEndian.PutUint64(v[o+8:], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+16:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+24:], uint32(x.MaxBytes))
 				o += 28
 			}
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ForgottenTopicsData is empty
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ForgottenTopicsData is empty
 		o += 4
 		b = b[:len(b)+o]
 		return b, nil
 	case 11:
-		end := len(dst) + 321
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 321
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[321]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+		v, o := (*[321]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
 		v[o+16] = 0 // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+17:o+21], uint32(x.Session))
-		binary.BigEndian.PutUint32(v[o+21:o+25], uint32(x.Epoch))
-		binary.BigEndian.PutUint32(v[o+25:o+29], 1) // one element
+		binary.BigEndian.PutUint32(v[o+17:], uint32(x.Session))
+		binary.BigEndian.PutUint32(v[o+21:], uint32(x.Epoch))
+		binary.BigEndian.PutUint32(v[o+25:], 1) // one element
 		o += 29
 		{
 			x := &x.Topics[0]
@@ -1786,32 +1803,32 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
-				binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Epoch))
-				binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.Offset))
-				binary.BigEndian.PutUint64(v[o+16:o+24], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+24:o+28], uint32(x.MaxBytes))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				binary.BigEndian.PutUint32(v[o+4:], uint32(x.Epoch))
+				binary.BigEndian.PutUint64(v[o+8:], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+16:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+24:], uint32(x.MaxBytes))
 				o += 28
 			}
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ForgottenTopicsData is empty
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ForgottenTopicsData is empty
 		o += 4
 		{
 			s := []byte(x.Rack)
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -1819,18 +1836,19 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 		b = b[:len(b)+o]
 		return b, nil
 	case 12:
-		end := len(dst) + 317
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 317
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[317]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+		v, o := (*[317]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
 		v[o+16] = 0 // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+17:o+21], uint32(x.Session))
-		binary.BigEndian.PutUint32(v[o+21:o+25], uint32(x.Epoch))
+		binary.BigEndian.PutUint32(v[o+17:], uint32(x.Session))
+		binary.BigEndian.PutUint32(v[o+21:], uint32(x.Epoch))
 		v[o+25] = 2 // one element
 		o += 26
 		{
@@ -1854,12 +1872,12 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
-				binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Epoch))
-				binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.Offset))
-				binary.BigEndian.PutUint32(v[o+16:o+20], 0xffffffff)         // LastFetchedEpoch
-				binary.BigEndian.PutUint64(v[o+20:o+28], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+28:o+32], uint32(x.MaxBytes))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				binary.BigEndian.PutUint32(v[o+4:], uint32(x.Epoch))
+				binary.BigEndian.PutUint64(v[o+8:], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+16:], 0xffffffff)         // LastFetchedEpoch
+				binary.BigEndian.PutUint64(v[o+20:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+28:], uint32(x.MaxBytes))
 				v[o+32] = 0 // no tagged fields
 				o += 33
 			}
@@ -1883,18 +1901,19 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 		b = b[:len(b)+o]
 		return b, nil
 	case 13, 14:
-		end := len(dst) + 206
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 206
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[206]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+		v, o := (*[206]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
 		v[o+16] = 0 // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+17:o+21], uint32(x.Session))
-		binary.BigEndian.PutUint32(v[o+21:o+25], uint32(x.Epoch))
+		binary.BigEndian.PutUint32(v[o+17:], uint32(x.Session))
+		binary.BigEndian.PutUint32(v[o+21:], uint32(x.Epoch))
 		v[o+25] = 2 // one element
 		o += 26
 		{
@@ -1903,18 +1922,18 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
 				break
 			}
-			*(*[16]byte)(v[o+0 : o+16]) = x.ID
+			*(*[16]byte)(v[o+0:]) = x.ID
 			v[o+16] = 2 // one element
 			o += 17
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
-				binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Epoch))
-				binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.Offset))
-				binary.BigEndian.PutUint32(v[o+16:o+20], 0xffffffff)         // LastFetchedEpoch
-				binary.BigEndian.PutUint64(v[o+20:o+28], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+28:o+32], uint32(x.MaxBytes))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				binary.BigEndian.PutUint32(v[o+4:], uint32(x.Epoch))
+				binary.BigEndian.PutUint64(v[o+8:], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+16:], 0xffffffff)         // LastFetchedEpoch
+				binary.BigEndian.PutUint64(v[o+20:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+28:], uint32(x.MaxBytes))
 				v[o+32] = 0 // no tagged fields
 				o += 33
 			}
@@ -1938,17 +1957,18 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 		b = b[:len(b)+o]
 		return b, nil
 	case 15, 16, 17, 18:
-		end := len(dst) + 202
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 202
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[202]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MaxBytes))
+		v, o := (*[202]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MaxBytes))
 		v[o+12] = 0 // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+13:o+17], uint32(x.Session))
-		binary.BigEndian.PutUint32(v[o+17:o+21], uint32(x.Epoch))
+		binary.BigEndian.PutUint32(v[o+13:], uint32(x.Session))
+		binary.BigEndian.PutUint32(v[o+17:], uint32(x.Epoch))
 		v[o+21] = 2 // one element
 		o += 22
 		{
@@ -1957,18 +1977,18 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
 				break
 			}
-			*(*[16]byte)(v[o+0 : o+16]) = x.ID
+			*(*[16]byte)(v[o+0:]) = x.ID
 			v[o+16] = 2 // one element
 			o += 17
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
-				binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Epoch))
-				binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.Offset))
-				binary.BigEndian.PutUint32(v[o+16:o+20], 0xffffffff)         // LastFetchedEpoch
-				binary.BigEndian.PutUint64(v[o+20:o+28], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+28:o+32], uint32(x.MaxBytes))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				binary.BigEndian.PutUint32(v[o+4:], uint32(x.Epoch))
+				binary.BigEndian.PutUint64(v[o+8:], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+16:], 0xffffffff)         // LastFetchedEpoch
+				binary.BigEndian.PutUint64(v[o+20:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+28:], uint32(x.MaxBytes))
 				v[o+32] = 0 // no tagged fields
 				o += 33
 			}
@@ -2027,20 +2047,21 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
 	case 0, 1, 2:
-		end := len(dst) + 304
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 304
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[304]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 1<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[304]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 1<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -2049,10 +2070,10 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		if x.Session != 0 {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+12:o+16], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:], 1) // one element
 		o += 16
 		{
 			x := &x.Topics[0]
@@ -2065,19 +2086,19 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Offset))
-				binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
 				o += 16
 			}
 		}
@@ -2085,20 +2106,21 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 3:
-		end := len(dst) + 308
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 308
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[308]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 1<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[308]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 1<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -2107,11 +2129,11 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		if x.Session != 0 {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
-		binary.BigEndian.PutUint32(v[o+16:o+20], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
+		binary.BigEndian.PutUint32(v[o+16:], 1) // one element
 		o += 20
 		{
 			x := &x.Topics[0]
@@ -2124,19 +2146,19 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Offset))
-				binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
 				o += 16
 			}
 		}
@@ -2144,20 +2166,21 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 4:
-		end := len(dst) + 309
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 309
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[309]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 1<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[309]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 1<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -2166,12 +2189,12 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		if x.Session != 0 {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
-		v[o+16] = 0                                 // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+17:o+21], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
+		v[o+16] = 0                             // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:], 1) // one element
 		o += 21
 		{
 			x := &x.Topics[0]
@@ -2184,19 +2207,19 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Offset))
-				binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
 				o += 16
 			}
 		}
@@ -2204,20 +2227,21 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 5, 6:
-		end := len(dst) + 317
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 317
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[317]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 1<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[317]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 1<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -2226,12 +2250,12 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		if x.Session != 0 {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
-		v[o+16] = 0                                 // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+17:o+21], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
+		v[o+16] = 0                             // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:], 1) // one element
 		o += 21
 		{
 			x := &x.Topics[0]
@@ -2244,20 +2268,20 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Offset))
-				binary.BigEndian.PutUint64(v[o+12:o+20], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+20:o+24], uint32(x.MaxBytes))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+12:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+20:], uint32(x.MaxBytes))
 				o += 24
 			}
 		}
@@ -2265,33 +2289,34 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 7, 8:
-		end := len(dst) + 329
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 329
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[329]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 1<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[329]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 1<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
 		stored = o
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
 		v[o+16] = 0 // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+17:o+21], uint32(x.Session))
-		binary.BigEndian.PutUint32(v[o+21:o+25], uint32(x.Epoch))
-		binary.BigEndian.PutUint32(v[o+25:o+29], 1) // one element
+		binary.BigEndian.PutUint32(v[o+17:], uint32(x.Session))
+		binary.BigEndian.PutUint32(v[o+21:], uint32(x.Epoch))
+		binary.BigEndian.PutUint32(v[o+25:], 1) // one element
 		o += 29
 		{
 			x := &x.Topics[0]
@@ -2304,56 +2329,57 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Offset))
-				binary.BigEndian.PutUint64(v[o+12:o+20], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+20:o+24], uint32(x.MaxBytes))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+12:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+20:], uint32(x.MaxBytes))
 				o += 24
 			}
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ForgottenTopicsData is empty
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ForgottenTopicsData is empty
 		o += 4
 		b = b[:len(b)+o]
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 9, 10:
-		end := len(dst) + 333
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 333
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[333]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 1<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[333]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 1<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
 		stored = o
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
 		v[o+16] = 0 // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+17:o+21], uint32(x.Session))
-		binary.BigEndian.PutUint32(v[o+21:o+25], uint32(x.Epoch))
-		binary.BigEndian.PutUint32(v[o+25:o+29], 1) // one element
+		binary.BigEndian.PutUint32(v[o+17:], uint32(x.Session))
+		binary.BigEndian.PutUint32(v[o+21:], uint32(x.Epoch))
+		binary.BigEndian.PutUint32(v[o+25:], 1) // one element
 		o += 29
 		{
 			x := &x.Topics[0]
@@ -2366,57 +2392,58 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
-				binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Epoch))
-				binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.Offset))
-				binary.BigEndian.PutUint64(v[o+16:o+24], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+24:o+28], uint32(x.MaxBytes))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				binary.BigEndian.PutUint32(v[o+4:], uint32(x.Epoch))
+				binary.BigEndian.PutUint64(v[o+8:], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+16:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+24:], uint32(x.MaxBytes))
 				o += 28
 			}
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ForgottenTopicsData is empty
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ForgottenTopicsData is empty
 		o += 4
 		b = b[:len(b)+o]
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 11:
-		end := len(dst) + 461
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 461
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[461]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 1<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[461]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 1<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
 		stored = o
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
 		v[o+16] = 0 // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+17:o+21], uint32(x.Session))
-		binary.BigEndian.PutUint32(v[o+21:o+25], uint32(x.Epoch))
-		binary.BigEndian.PutUint32(v[o+25:o+29], 1) // one element
+		binary.BigEndian.PutUint32(v[o+17:], uint32(x.Session))
+		binary.BigEndian.PutUint32(v[o+21:], uint32(x.Epoch))
+		binary.BigEndian.PutUint32(v[o+25:], 1) // one element
 		o += 29
 		{
 			x := &x.Topics[0]
@@ -2429,32 +2456,32 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
-				binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Epoch))
-				binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.Offset))
-				binary.BigEndian.PutUint64(v[o+16:o+24], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+24:o+28], uint32(x.MaxBytes))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				binary.BigEndian.PutUint32(v[o+4:], uint32(x.Epoch))
+				binary.BigEndian.PutUint64(v[o+8:], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+16:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+24:], uint32(x.MaxBytes))
 				o += 28
 			}
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ForgottenTopicsData is empty
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ForgottenTopicsData is empty
 		o += 4
 		{
 			s := []byte(x.Rack)
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -2463,20 +2490,21 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 12:
-		end := len(dst) + 458
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 458
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[458]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 1<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[458]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 1<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -2484,13 +2512,13 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		v[o+0] = 0 // no tagged fields in the header
 		o += 1
 		stored = o
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
 		v[o+16] = 0 // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+17:o+21], uint32(x.Session))
-		binary.BigEndian.PutUint32(v[o+21:o+25], uint32(x.Epoch))
+		binary.BigEndian.PutUint32(v[o+17:], uint32(x.Session))
+		binary.BigEndian.PutUint32(v[o+21:], uint32(x.Epoch))
 		v[o+25] = 2 // one element
 		o += 26
 		{
@@ -2514,12 +2542,12 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
-				binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Epoch))
-				binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.Offset))
-				binary.BigEndian.PutUint32(v[o+16:o+20], 0xffffffff)         // LastFetchedEpoch
-				binary.BigEndian.PutUint64(v[o+20:o+28], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+28:o+32], uint32(x.MaxBytes))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				binary.BigEndian.PutUint32(v[o+4:], uint32(x.Epoch))
+				binary.BigEndian.PutUint64(v[o+8:], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+16:], 0xffffffff)         // LastFetchedEpoch
+				binary.BigEndian.PutUint64(v[o+20:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+28:], uint32(x.MaxBytes))
 				v[o+32] = 0 // no tagged fields
 				o += 33
 			}
@@ -2544,20 +2572,21 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 13, 14:
-		end := len(dst) + 347
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 347
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[347]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 1<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[347]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 1<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -2565,13 +2594,13 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		v[o+0] = 0 // no tagged fields in the header
 		o += 1
 		stored = o
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
 		v[o+16] = 0 // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+17:o+21], uint32(x.Session))
-		binary.BigEndian.PutUint32(v[o+21:o+25], uint32(x.Epoch))
+		binary.BigEndian.PutUint32(v[o+17:], uint32(x.Session))
+		binary.BigEndian.PutUint32(v[o+21:], uint32(x.Epoch))
 		v[o+25] = 2 // one element
 		o += 26
 		{
@@ -2580,18 +2609,18 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
 				break
 			}
-			*(*[16]byte)(v[o+0 : o+16]) = x.ID
+			*(*[16]byte)(v[o+0:]) = x.ID
 			v[o+16] = 2 // one element
 			o += 17
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
-				binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Epoch))
-				binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.Offset))
-				binary.BigEndian.PutUint32(v[o+16:o+20], 0xffffffff)         // LastFetchedEpoch
-				binary.BigEndian.PutUint64(v[o+20:o+28], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+28:o+32], uint32(x.MaxBytes))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				binary.BigEndian.PutUint32(v[o+4:], uint32(x.Epoch))
+				binary.BigEndian.PutUint64(v[o+8:], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+16:], 0xffffffff)         // LastFetchedEpoch
+				binary.BigEndian.PutUint64(v[o+20:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+28:], uint32(x.MaxBytes))
 				v[o+32] = 0 // no tagged fields
 				o += 33
 			}
@@ -2616,20 +2645,21 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 15, 16, 17, 18:
-		end := len(dst) + 343
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 343
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[343]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 1<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[343]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 1<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -2637,12 +2667,12 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		v[o+0] = 0 // no tagged fields in the header
 		o += 1
 		stored = o
-		binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MaxBytes))
+		binary.BigEndian.PutUint32(v[o+0:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MaxBytes))
 		v[o+12] = 0 // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+13:o+17], uint32(x.Session))
-		binary.BigEndian.PutUint32(v[o+17:o+21], uint32(x.Epoch))
+		binary.BigEndian.PutUint32(v[o+13:], uint32(x.Session))
+		binary.BigEndian.PutUint32(v[o+17:], uint32(x.Epoch))
 		v[o+21] = 2 // one element
 		o += 22
 		{
@@ -2651,18 +2681,18 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
 				break
 			}
-			*(*[16]byte)(v[o+0 : o+16]) = x.ID
+			*(*[16]byte)(v[o+0:]) = x.ID
 			v[o+16] = 2 // one element
 			o += 17
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
-				binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Epoch))
-				binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.Offset))
-				binary.BigEndian.PutUint32(v[o+16:o+20], 0xffffffff)         // LastFetchedEpoch
-				binary.BigEndian.PutUint64(v[o+20:o+28], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+28:o+32], uint32(x.MaxBytes))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				binary.BigEndian.PutUint32(v[o+4:], uint32(x.Epoch))
+				binary.BigEndian.PutUint64(v[o+8:], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+16:], 0xffffffff)         // LastFetchedEpoch
+				binary.BigEndian.PutUint64(v[o+20:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+28:], uint32(x.MaxBytes))
 				v[o+32] = 0 // no tagged fields
 				o += 33
 			}
@@ -2787,10 +2817,10 @@ func fill_fetchRequest_Topics_Partitions(d *fetch.RequestPartitionData, x *posit
 }
 
 func append_heartbeatRequest_v0(b []byte, x *heartbeatRequest) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if b = kwString(b, []byte(x.Group), false); b == nil {
 		return nil
 	}
@@ -2803,10 +2833,10 @@ func append_heartbeatRequest_v0(b []byte, x *heartbeatRequest) []byte {
 }
 
 func append_heartbeatRequest_v3(b []byte, x *heartbeatRequest) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if b = kwString(b, []byte(x.Group), false); b == nil {
 		return nil
 	}
@@ -2821,10 +2851,10 @@ func append_heartbeatRequest_v3(b []byte, x *heartbeatRequest) []byte {
 }
 
 func append_heartbeatRequest_v4(b []byte, x *heartbeatRequest) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if b = kwString(b, []byte(x.Group), true); b == nil {
 		return nil
 	}
@@ -2851,29 +2881,30 @@ func (*heartbeatRequest) MessageName() string { return "HeartbeatRequest" }
 func (x *heartbeatRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 	switch version {
 	case 0, 1, 2:
-		end := len(dst) + 260
-		if x == nil || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 260
+		if x == nil || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[260]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[260]byte)(b[len(b):end:end]), 0
 		{
 			s := []byte(x.Group)
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Generation))
+		binary.BigEndian.PutUint32(v[o+0:], uint32(x.Generation))
 		o += 4
 		{
 			s := []byte(x.Member)
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -2881,43 +2912,45 @@ func (x *heartbeatRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 		b = b[:len(b)+o]
 		return b, nil
 	case 3:
-		end := len(dst) + 262
-		if x == nil || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 262
+		if x == nil || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[262]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[262]byte)(b[len(b):end:end]), 0
 		{
 			s := []byte(x.Group)
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Generation))
+		binary.BigEndian.PutUint32(v[o+0:], uint32(x.Generation))
 		o += 4
 		{
 			s := []byte(x.Member)
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint16(v[o+0:o+2], 0xffff) // GroupInstanceID is null
+		binary.BigEndian.PutUint16(v[o+0:], 0xffff) // GroupInstanceID is null
 		o += 2
 		b = b[:len(b)+o]
 		return b, nil
 	case 4:
-		end := len(dst) + 260
-		if x == nil || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 260
+		if x == nil || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[260]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[260]byte)(b[len(b):end:end]), 0
 		{
 			s := []byte(x.Group)
 			if len(s) > 126 {
@@ -2928,7 +2961,7 @@ func (x *heartbeatRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Generation))
+		binary.BigEndian.PutUint32(v[o+0:], uint32(x.Generation))
 		o += 4
 		{
 			s := []byte(x.Member)
@@ -2967,20 +3000,21 @@ func (x *heartbeatRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderDat
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
 	case 0, 1, 2:
-		end := len(dst) + 400
-		if x == nil || h.Key != fastcodec.Heartbeat || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 400
+		if x == nil || h.Key != fastcodec.Heartbeat || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[400]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 12<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[400]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 12<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -2991,19 +3025,19 @@ func (x *heartbeatRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderDat
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Generation))
+		binary.BigEndian.PutUint32(v[o+0:], uint32(x.Generation))
 		o += 4
 		{
 			s := []byte(x.Member)
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -3012,20 +3046,21 @@ func (x *heartbeatRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderDat
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 3:
-		end := len(dst) + 402
-		if x == nil || h.Key != fastcodec.Heartbeat || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 402
+		if x == nil || h.Key != fastcodec.Heartbeat || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[402]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 12<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[402]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 12<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -3036,43 +3071,44 @@ func (x *heartbeatRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderDat
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Generation))
+		binary.BigEndian.PutUint32(v[o+0:], uint32(x.Generation))
 		o += 4
 		{
 			s := []byte(x.Member)
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint16(v[o+0:o+2], 0xffff) // GroupInstanceID is null
+		binary.BigEndian.PutUint16(v[o+0:], 0xffff) // GroupInstanceID is null
 		o += 2
 		b = b[:len(b)+o]
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 4:
-		end := len(dst) + 401
-		if x == nil || h.Key != fastcodec.Heartbeat || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 401
+		if x == nil || h.Key != fastcodec.Heartbeat || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[401]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 12<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[401]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 12<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -3090,7 +3126,7 @@ func (x *heartbeatRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderDat
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Generation))
+		binary.BigEndian.PutUint32(v[o+0:], uint32(x.Generation))
 		o += 4
 		{
 			s := []byte(x.Member)

@@ -1,13 +1,13 @@
 package main
 
-// The statements for a usual partition. It has three replicas, no records, no error message and no other
-// array, so its size is fixed, and one test for room covers it. A message has many such partitions.
+// The statements for a usual element of an array. It has only short texts and no error message, so one test
+// for room covers it, as it does a small message. A usual partition also has three replicas, no records
+// and no other array. A message has many such elements.
 
 import (
 	"fmt"
 	"go/types"
 	"slices"
-	"strings"
 
 	"github.com/kafkawire/kafkawire/internal/schema"
 )
@@ -15,39 +15,64 @@ import (
 // usualReplicas is the usual number of brokers in a list.
 const usualReplicas = 3
 
-// usualPartition returns the statement that appends x, an element of b, and continues with the next one if
-// x is usual. It returns "" if b is no partition, or has no usual form that saves a test.
-func (fn *function) usualPartition(b *binding) string {
-	if !slices.ContainsFunc(b.schema.Fields, (*schema.Field).IsPartitionNumber) {
+// usualElement returns the statement that appends x, an element of b, and continues with the next one if
+// x is usual. Otherwise it may leave a prefix of its bytes after b. The result is "" if b has no usual form.
+func (fn *function) usualElement(b *binding) string {
+	if !fn.hasUsualForm(b) {
 		return ""
 	}
-	usual := &function{body: body{out: fn.out}, target: fn.target, version: fn.version, flexible: fn.flexible, usual: true}
+	usual := &function{body: body{out: fn.out, small: true, shared: true}, target: fn.target, version: fn.version, flexible: fn.flexible, usual: true}
 	usual.fields(b)
-	if usual.assumed == nil || usual.statements.Len() > 0 {
-		return ""
+	usual.leaveWindow()
+
+	start := body{small: true}
+	for _, pointer := range b.pointers("x") {
+		start.failIf(pointer + " == nil")
 	}
-	return fmt.Sprintf("%sif %s {\n%scontinue\n}\n", &usual.lists, strings.Join(usual.assumed, " && "), usual.text())
+	window := usual.openWindow(usual.unusual)
+	return fmt.Sprintf("switch {\ndefault: // a usual element\n%s%s%s%scontinue\n}\n", start.text(), &usual.lists, window, usual.text())
 }
 
-// usualField stores x, the field f of a usual partition, and notes what that assumes. It reports
-// false if f has no usual length.
+// hasUsualForm reports whether a usual element of b fits in one window, and would otherwise need several.
+func (fn *function) hasUsualForm(b *binding) bool {
+	partition := slices.ContainsFunc(b.schema.Fields, (*schema.Field).IsPartitionNumber)
+	varies := false
+	for _, f := range schema.FieldsAt(b.schema, fn.version) {
+		switch {
+		case b.sources[f] == nil || f.IsTagged():
+		case f.Array && !partition, f.Struct != nil && !f.Array:
+			return false
+		case f.Type == schema.Records && (!partition || fn.target.isRequest()):
+			return false
+		case f.Array || isText(f):
+			varies = true
+		}
+	}
+	return varies
+}
+
+// usualField notes when x, the field f, is unusual. If its usual length is fixed, it stores x and reports true.
 func (fn *function) usualField(f *schema.Field, x string, typ types.Type, nullable bool) bool {
 	switch {
 	case isBrokerList(f) && !f.Ignorable && !isNullable(f):
 		ids := "ids" + f.GoName // after each store, the compiler would load and check the field again
 		fn.lists.line("%s := %s", ids, x)
-		fn.assumed = append(fn.assumed, fmt.Sprintf("len(%s) == %d", ids, usualReplicas))
+		fn.unusual = append(fn.unusual, fmt.Sprintf("len(%s) != %d", ids, usualReplicas))
 		fn.replicas(f, ids, element(typ))
-	case !f.Array && f.Role != schema.RoleErrorMessage && (f.Type != schema.Records || fn.target.isRequest()):
+	case !f.Array && f.Type == schema.Bytes && !isPointer(typ):
+		// Unlike strings, bytes are often long. Find that out before anything is copied.
+		fn.unusual = append(fn.unusual, fmt.Sprintf("len(%s) > %d", x, smallText))
+		return false
+	case !f.Array && f.Role != schema.RoleErrorMessage && f.Type != schema.Records:
 		return false
 	case isPointer(typ):
-		fn.assumed = append(fn.assumed, x+" == nil")
+		fn.unusual = append(fn.unusual, x+" != nil")
 		fn.noElements(f, nullable)
 	case nullable && !isString(typ):
-		fn.assumed = append(fn.assumed, "len("+x+") == 0")
+		fn.unusual = append(fn.unusual, "len("+x+") > 0")
 		fn.nullOrEmpty(f, x)
 	default:
-		fn.assumed = append(fn.assumed, "len("+x+") == 0")
+		fn.unusual = append(fn.unusual, "len("+x+") > 0")
 		fn.noElements(f, false)
 	}
 	return true

@@ -6,7 +6,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 )
 
-// The partitions of these types have no tagged field, and so have a usual form.
+// The partitions and members of these types have a usual form.
 const usualTypes = `
 type listed struct {
 	_      struct{} 'kafka:"ThrottleTimeMs Brokers ClusterID ControllerID ClusterAuthorizedOperations ErrorCode"'
@@ -46,13 +46,28 @@ type produced struct {
 		} 'kafka:"Partitions"'
 	} 'kafka:"Topics"'
 }
+
+type joined struct {
+	_       struct{} 'kafka:"ThrottleTimeMs ErrorCode GenerationID ProtocolType Leader SkipAssignment MemberID"'
+	Name    string   'kafka:"ProtocolName,keepzero"'
+	Members []*struct {
+		*Member
+		Metadata []byte 'kafka:"Metadata"'
+	} 'kafka:"Members"'
+}
+
+type Member struct {
+	ID       string  'kafka:"MemberID"'
+	Instance *string 'kafka:"GroupInstanceID"'
+}
 `
 
-func TestUsualPartitionsEqualThoseOfTheLibrary(t *testing.T) {
+func TestUsualElementsEqualThoseOfTheLibrary(t *testing.T) {
 	t.Parallel()
 	var u suite
 	u.add("listed", side{fastcodec.Metadata, false}, "Sweep(t, r, 1000, 13)")
 	u.add("fetched", side{fastcodec.Fetch, false}, "Sweep(t, r, 300, 18)")
 	u.add("produced", side{fastcodec.Produce, false}, "Sweep(t, r, 300, 13)")
+	u.add("joined", side{fastcodec.JoinGroup, false}, "Sweep(t, r, 300, 9)")
 	u.run(t, head+usualTypes)
 }

@@ -127,6 +127,31 @@ func append_Answer_Topics_Partitions_Observers_v0(b []byte, all []Replica) []byt
 func append_Answer_Topics_Partitions_v0(b []byte, all []Partition) []byte {
 	for i := range all {
 		x := &all[i]
+		switch {
+		default: // a usual element
+			if x.Quorum == nil {
+				break
+			}
+			end := len(b) + 25
+			if len(x.Quorum.Voters) > 0 || len(x.Quorum.Observers) > 0 || uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[25]byte)(b[len(b):end:end]), 0
+			if x.Quorum == nil {
+				break
+			}
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+			binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+			binary.BigEndian.PutUint32(v[o+6:], uint32(x.Quorum.Leader))
+			binary.BigEndian.PutUint32(v[o+10:], uint32(x.Quorum.Epoch))
+			binary.BigEndian.PutUint64(v[o+14:], uint64(x.Quorum.HighWatermark))
+			v[o+22] = 1 // CurrentVoters is empty
+			v[o+23] = 1 // Observers is empty
+			v[o+24] = 0 // no tagged fields
+			o += 25
+			b = b[:len(b)+o]
+			continue
+		}
 		var w []byte
 		if x.Quorum == nil {
 			return nil
@@ -175,10 +200,10 @@ func append_Answer_Topics_v0(b []byte, all []Topic) []byte {
 }
 
 func append_Answer_v0(b []byte, x *Answer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 3)
 	binary.BigEndian.PutUint16(w[0:2], uint16(x.Code))
 	w[2] = byte(len(x.Topics) + 1)
@@ -223,6 +248,31 @@ func append_Answer_Topics_Partitions_Observers_v1(b []byte, all []Replica) []byt
 func append_Answer_Topics_Partitions_v1(b []byte, all []Partition) []byte {
 	for i := range all {
 		x := &all[i]
+		switch {
+		default: // a usual element
+			if x.Quorum == nil {
+				break
+			}
+			end := len(b) + 25
+			if len(x.Quorum.Voters) > 0 || len(x.Quorum.Observers) > 0 || uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[25]byte)(b[len(b):end:end]), 0
+			if x.Quorum == nil {
+				break
+			}
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+			binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+			binary.BigEndian.PutUint32(v[o+6:], uint32(x.Quorum.Leader))
+			binary.BigEndian.PutUint32(v[o+10:], uint32(x.Quorum.Epoch))
+			binary.BigEndian.PutUint64(v[o+14:], uint64(x.Quorum.HighWatermark))
+			v[o+22] = 1 // CurrentVoters is empty
+			v[o+23] = 1 // Observers is empty
+			v[o+24] = 0 // no tagged fields
+			o += 25
+			b = b[:len(b)+o]
+			continue
+		}
 		var w []byte
 		if x.Quorum == nil {
 			return nil
@@ -271,10 +321,10 @@ func append_Answer_Topics_v1(b []byte, all []Topic) []byte {
 }
 
 func append_Answer_v1(b []byte, x *Answer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 3)
 	binary.BigEndian.PutUint16(w[0:2], uint16(x.Code))
 	w[2] = byte(len(x.Topics) + 1)
@@ -321,6 +371,32 @@ func append_Answer_Topics_Partitions_Observers_v2(b []byte, all []Replica) []byt
 func append_Answer_Topics_Partitions_v2(b []byte, all []Partition) []byte {
 	for i := range all {
 		x := &all[i]
+		switch {
+		default: // a usual element
+			if x.Quorum == nil {
+				break
+			}
+			end := len(b) + 26
+			if len(x.Quorum.Voters) > 0 || len(x.Quorum.Observers) > 0 || uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[26]byte)(b[len(b):end:end]), 0
+			if x.Quorum == nil {
+				break
+			}
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+			binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+			v[o+6] = 1 // ErrorMessage is empty
+			binary.BigEndian.PutUint32(v[o+7:], uint32(x.Quorum.Leader))
+			binary.BigEndian.PutUint32(v[o+11:], uint32(x.Quorum.Epoch))
+			binary.BigEndian.PutUint64(v[o+15:], uint64(x.Quorum.HighWatermark))
+			v[o+23] = 1 // CurrentVoters is empty
+			v[o+24] = 1 // Observers is empty
+			v[o+25] = 0 // no tagged fields
+			o += 26
+			b = b[:len(b)+o]
+			continue
+		}
 		var w []byte
 		if x.Quorum == nil {
 			return nil
@@ -372,6 +448,39 @@ func append_Answer_Topics_v2(b []byte, all []Topic) []byte {
 func append_Answer_Nodes_Listeners_v2(b []byte, all []Listener) []byte {
 	for i := range all {
 		x := &all[i]
+		switch {
+		default: // a usual element
+			end := len(b) + 257
+			if uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[257]byte)(b[len(b):end:end]), 0
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.Host)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint16(v[o+0:], uint16(x.Port))
+			v[o+2] = 0 // no tagged fields
+			o += 3
+			b = b[:len(b)+o]
+			continue
+		}
 		var w []byte
 		if b = kwString(b, []byte(x.Name), true); b == nil {
 			return nil
@@ -405,10 +514,10 @@ func append_Answer_Nodes_v2(b []byte, all []Replica) []byte {
 }
 
 func append_Answer_v2(b []byte, x *Answer) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 4)
 	binary.BigEndian.PutUint16(w[0:2], uint16(x.Code))
 	w[2] = 1 // ErrorMessage is empty
@@ -656,10 +765,10 @@ func append_Commit_Topics_v0(b []byte, all []Progress) []byte {
 }
 
 func append_Commit_v0(b []byte, x *Commit) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if b = kwString(b, []byte(x.Group), false); b == nil {
 		return nil
 	}
@@ -708,10 +817,10 @@ func append_Commit_Topics_v1(b []byte, all []Progress) []byte {
 }
 
 func append_Commit_v1(b []byte, x *Commit) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if b = kwString(b, []byte(x.Group), false); b == nil {
 		return nil
 	}
@@ -728,10 +837,10 @@ func append_Commit_v1(b []byte, x *Commit) []byte {
 }
 
 func append_Commit_v2(b []byte, x *Commit) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if b = kwString(b, []byte(x.Group), false); b == nil {
 		return nil
 	}
@@ -749,10 +858,10 @@ func append_Commit_v2(b []byte, x *Commit) []byte {
 }
 
 func append_Commit_v5(b []byte, x *Commit) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if b = kwString(b, []byte(x.Group), false); b == nil {
 		return nil
 	}
@@ -803,10 +912,10 @@ func append_Commit_Topics_v6(b []byte, all []Progress) []byte {
 }
 
 func append_Commit_v6(b []byte, x *Commit) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if b = kwString(b, []byte(x.Group), false); b == nil {
 		return nil
 	}
@@ -823,10 +932,10 @@ func append_Commit_v6(b []byte, x *Commit) []byte {
 }
 
 func append_Commit_v7(b []byte, x *Commit) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if b = kwString(b, []byte(x.Group), false); b == nil {
 		return nil
 	}
@@ -879,10 +988,10 @@ func append_Commit_Topics_v8(b []byte, all []Progress) []byte {
 }
 
 func append_Commit_v8(b []byte, x *Commit) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if b = kwString(b, []byte(x.Group), true); b == nil {
 		return nil
 	}
@@ -923,10 +1032,10 @@ func append_Commit_Topics_v10(b []byte, all []Progress) []byte {
 }
 
 func append_Commit_v10(b []byte, x *Commit) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if b = kwString(b, []byte(x.Group), true); b == nil {
 		return nil
 	}
@@ -957,22 +1066,23 @@ func (*Commit) MessageName() string { return "OffsetCommitRequest" }
 func (x *Commit) AppendTo(dst []byte, version int16) ([]byte, error) {
 	switch version {
 	case 0:
-		end := len(dst) + 278
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 278
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[278]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[278]byte)(b[len(b):end:end]), 0
 		{
 			s := []byte(x.Group)
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
 			x := &x.Topics[0]
@@ -985,43 +1095,44 @@ func (x *Commit) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
-				binary.BigEndian.PutUint16(v[o+12:o+14], 0) // CommittedMetadata is empty
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint16(v[o+12:], 0) // CommittedMetadata is empty
 				o += 14
 			}
 		}
 		b = b[:len(b)+o]
 		return b, nil
 	case 1:
-		end := len(dst) + 292
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 292
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[292]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[292]byte)(b[len(b):end:end]), 0
 		{
 			s := []byte(x.Group)
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // GenerationIDOrMemberEpoch
-		binary.BigEndian.PutUint16(v[o+4:o+6], 0)          // MemberID is empty
-		binary.BigEndian.PutUint32(v[o+6:o+10], 1)         // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // GenerationIDOrMemberEpoch
+		binary.BigEndian.PutUint16(v[o+4:], 0)          // MemberID is empty
+		binary.BigEndian.PutUint32(v[o+6:], 1)          // one element
 		o += 10
 		{
 			x := &x.Topics[0]
@@ -1034,45 +1145,46 @@ func (x *Commit) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
-				binary.BigEndian.PutUint64(v[o+12:o+20], 0xffffffffffffffff) // CommitTimestamp
-				binary.BigEndian.PutUint16(v[o+20:o+22], 0)                  // CommittedMetadata is empty
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint64(v[o+12:], 0xffffffffffffffff) // CommitTimestamp
+				binary.BigEndian.PutUint16(v[o+20:], 0)                  // CommittedMetadata is empty
 				o += 22
 			}
 		}
 		b = b[:len(b)+o]
 		return b, nil
 	case 2, 3, 4:
-		end := len(dst) + 292
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 292
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[292]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[292]byte)(b[len(b):end:end]), 0
 		{
 			s := []byte(x.Group)
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff)          // GenerationIDOrMemberEpoch
-		binary.BigEndian.PutUint16(v[o+4:o+6], 0)                   // MemberID is empty
-		binary.BigEndian.PutUint64(v[o+6:o+14], 0xffffffffffffffff) // RetentionTimeMs
-		binary.BigEndian.PutUint32(v[o+14:o+18], 1)                 // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff)         // GenerationIDOrMemberEpoch
+		binary.BigEndian.PutUint16(v[o+4:], 0)                  // MemberID is empty
+		binary.BigEndian.PutUint64(v[o+6:], 0xffffffffffffffff) // RetentionTimeMs
+		binary.BigEndian.PutUint32(v[o+14:], 1)                 // one element
 		o += 18
 		{
 			x := &x.Topics[0]
@@ -1085,43 +1197,44 @@ func (x *Commit) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
-				binary.BigEndian.PutUint16(v[o+12:o+14], 0) // CommittedMetadata is empty
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint16(v[o+12:], 0) // CommittedMetadata is empty
 				o += 14
 			}
 		}
 		b = b[:len(b)+o]
 		return b, nil
 	case 5:
-		end := len(dst) + 284
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 284
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[284]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[284]byte)(b[len(b):end:end]), 0
 		{
 			s := []byte(x.Group)
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // GenerationIDOrMemberEpoch
-		binary.BigEndian.PutUint16(v[o+4:o+6], 0)          // MemberID is empty
-		binary.BigEndian.PutUint32(v[o+6:o+10], 1)         // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // GenerationIDOrMemberEpoch
+		binary.BigEndian.PutUint16(v[o+4:], 0)          // MemberID is empty
+		binary.BigEndian.PutUint32(v[o+6:], 1)          // one element
 		o += 10
 		{
 			x := &x.Topics[0]
@@ -1134,43 +1247,44 @@ func (x *Commit) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
-				binary.BigEndian.PutUint16(v[o+12:o+14], 0) // CommittedMetadata is empty
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint16(v[o+12:], 0) // CommittedMetadata is empty
 				o += 14
 			}
 		}
 		b = b[:len(b)+o]
 		return b, nil
 	case 6:
-		end := len(dst) + 288
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 288
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[288]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[288]byte)(b[len(b):end:end]), 0
 		{
 			s := []byte(x.Group)
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // GenerationIDOrMemberEpoch
-		binary.BigEndian.PutUint16(v[o+4:o+6], 0)          // MemberID is empty
-		binary.BigEndian.PutUint32(v[o+6:o+10], 1)         // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // GenerationIDOrMemberEpoch
+		binary.BigEndian.PutUint16(v[o+4:], 0)          // MemberID is empty
+		binary.BigEndian.PutUint32(v[o+6:], 1)          // one element
 		o += 10
 		{
 			x := &x.Topics[0]
@@ -1183,45 +1297,46 @@ func (x *Commit) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
-				binary.BigEndian.PutUint32(v[o+12:o+16], 0xffffffff) // CommittedLeaderEpoch
-				binary.BigEndian.PutUint16(v[o+16:o+18], 0)          // CommittedMetadata is empty
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint32(v[o+12:], 0xffffffff) // CommittedLeaderEpoch
+				binary.BigEndian.PutUint16(v[o+16:], 0)          // CommittedMetadata is empty
 				o += 18
 			}
 		}
 		b = b[:len(b)+o]
 		return b, nil
 	case 7:
-		end := len(dst) + 290
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 290
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[290]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[290]byte)(b[len(b):end:end]), 0
 		{
 			s := []byte(x.Group)
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // GenerationIDOrMemberEpoch
-		binary.BigEndian.PutUint16(v[o+4:o+6], 0)          // MemberID is empty
-		binary.BigEndian.PutUint16(v[o+6:o+8], 0xffff)     // GroupInstanceID is null
-		binary.BigEndian.PutUint32(v[o+8:o+12], 1)         // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // GenerationIDOrMemberEpoch
+		binary.BigEndian.PutUint16(v[o+4:], 0)          // MemberID is empty
+		binary.BigEndian.PutUint16(v[o+6:], 0xffff)     // GroupInstanceID is null
+		binary.BigEndian.PutUint32(v[o+8:], 1)          // one element
 		o += 12
 		{
 			x := &x.Topics[0]
@@ -1234,31 +1349,32 @@ func (x *Commit) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
-				binary.BigEndian.PutUint32(v[o+12:o+16], 0xffffffff) // CommittedLeaderEpoch
-				binary.BigEndian.PutUint16(v[o+16:o+18], 0)          // CommittedMetadata is empty
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint32(v[o+12:], 0xffffffff) // CommittedLeaderEpoch
+				binary.BigEndian.PutUint16(v[o+16:], 0)          // CommittedMetadata is empty
 				o += 18
 			}
 		}
 		b = b[:len(b)+o]
 		return b, nil
 	case 8, 9:
-		end := len(dst) + 282
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 282
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[282]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[282]byte)(b[len(b):end:end]), 0
 		{
 			s := []byte(x.Group)
 			if len(s) > 126 {
@@ -1269,10 +1385,10 @@ func (x *Commit) AppendTo(dst []byte, version int16) ([]byte, error) {
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // GenerationIDOrMemberEpoch
-		v[o+4] = 1                                         // MemberID is empty
-		v[o+5] = 0                                         // GroupInstanceID is null
-		v[o+6] = 2                                         // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // GenerationIDOrMemberEpoch
+		v[o+4] = 1                                      // MemberID is empty
+		v[o+5] = 0                                      // GroupInstanceID is null
+		v[o+6] = 2                                      // one element
 		o += 7
 		{
 			x := &x.Topics[0]
@@ -1295,11 +1411,11 @@ func (x *Commit) AppendTo(dst []byte, version int16) ([]byte, error) {
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
-				binary.BigEndian.PutUint32(v[o+12:o+16], 0xffffffff) // CommittedLeaderEpoch
-				v[o+16] = 1                                          // CommittedMetadata is empty
-				v[o+17] = 0                                          // no tagged fields
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint32(v[o+12:], 0xffffffff) // CommittedLeaderEpoch
+				v[o+16] = 1                                      // CommittedMetadata is empty
+				v[o+17] = 0                                      // no tagged fields
 				o += 18
 			}
 			v[o+0] = 0 // no tagged fields
@@ -1310,11 +1426,12 @@ func (x *Commit) AppendTo(dst []byte, version int16) ([]byte, error) {
 		b = b[:len(b)+o]
 		return b, nil
 	case 10:
-		end := len(dst) + 171
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 171
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[171]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[171]byte)(b[len(b):end:end]), 0
 		{
 			s := []byte(x.Group)
 			if len(s) > 126 {
@@ -1325,10 +1442,10 @@ func (x *Commit) AppendTo(dst []byte, version int16) ([]byte, error) {
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // GenerationIDOrMemberEpoch
-		v[o+4] = 1                                         // MemberID is empty
-		v[o+5] = 0                                         // GroupInstanceID is null
-		v[o+6] = 2                                         // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // GenerationIDOrMemberEpoch
+		v[o+4] = 1                                      // MemberID is empty
+		v[o+5] = 0                                      // GroupInstanceID is null
+		v[o+6] = 2                                      // one element
 		o += 7
 		{
 			x := &x.Topics[0]
@@ -1336,17 +1453,17 @@ func (x *Commit) AppendTo(dst []byte, version int16) ([]byte, error) {
 			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
 				break
 			}
-			*(*[16]byte)(v[o+0 : o+16]) = x.ID
+			*(*[16]byte)(v[o+0:]) = x.ID
 			v[o+16] = 2 // one element
 			o += 17
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
-				binary.BigEndian.PutUint32(v[o+12:o+16], 0xffffffff) // CommittedLeaderEpoch
-				v[o+16] = 1                                          // CommittedMetadata is empty
-				v[o+17] = 0                                          // no tagged fields
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint32(v[o+12:], 0xffffffff) // CommittedLeaderEpoch
+				v[o+16] = 1                                      // CommittedMetadata is empty
+				v[o+17] = 0                                      // no tagged fields
 				o += 18
 			}
 			v[o+0] = 0 // no tagged fields
@@ -1388,20 +1505,21 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
 	case 0:
-		end := len(dst) + 418
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 418
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[418]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 8<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[418]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 8<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -1412,12 +1530,12 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
 			x := &x.Topics[0]
@@ -1430,19 +1548,19 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
-				binary.BigEndian.PutUint16(v[o+12:o+14], 0) // CommittedMetadata is empty
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint16(v[o+12:], 0) // CommittedMetadata is empty
 				o += 14
 			}
 		}
@@ -1450,20 +1568,21 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 1:
-		end := len(dst) + 432
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 432
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[432]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 8<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[432]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 8<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -1474,14 +1593,14 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // GenerationIDOrMemberEpoch
-		binary.BigEndian.PutUint16(v[o+4:o+6], 0)          // MemberID is empty
-		binary.BigEndian.PutUint32(v[o+6:o+10], 1)         // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // GenerationIDOrMemberEpoch
+		binary.BigEndian.PutUint16(v[o+4:], 0)          // MemberID is empty
+		binary.BigEndian.PutUint32(v[o+6:], 1)          // one element
 		o += 10
 		{
 			x := &x.Topics[0]
@@ -1494,20 +1613,20 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
-				binary.BigEndian.PutUint64(v[o+12:o+20], 0xffffffffffffffff) // CommitTimestamp
-				binary.BigEndian.PutUint16(v[o+20:o+22], 0)                  // CommittedMetadata is empty
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint64(v[o+12:], 0xffffffffffffffff) // CommitTimestamp
+				binary.BigEndian.PutUint16(v[o+20:], 0)                  // CommittedMetadata is empty
 				o += 22
 			}
 		}
@@ -1515,20 +1634,21 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 2, 3, 4:
-		end := len(dst) + 432
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 432
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[432]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 8<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[432]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 8<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -1539,15 +1659,15 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff)          // GenerationIDOrMemberEpoch
-		binary.BigEndian.PutUint16(v[o+4:o+6], 0)                   // MemberID is empty
-		binary.BigEndian.PutUint64(v[o+6:o+14], 0xffffffffffffffff) // RetentionTimeMs
-		binary.BigEndian.PutUint32(v[o+14:o+18], 1)                 // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff)         // GenerationIDOrMemberEpoch
+		binary.BigEndian.PutUint16(v[o+4:], 0)                  // MemberID is empty
+		binary.BigEndian.PutUint64(v[o+6:], 0xffffffffffffffff) // RetentionTimeMs
+		binary.BigEndian.PutUint32(v[o+14:], 1)                 // one element
 		o += 18
 		{
 			x := &x.Topics[0]
@@ -1560,19 +1680,19 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
-				binary.BigEndian.PutUint16(v[o+12:o+14], 0) // CommittedMetadata is empty
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint16(v[o+12:], 0) // CommittedMetadata is empty
 				o += 14
 			}
 		}
@@ -1580,20 +1700,21 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 5:
-		end := len(dst) + 424
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 424
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[424]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 8<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[424]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 8<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -1604,14 +1725,14 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // GenerationIDOrMemberEpoch
-		binary.BigEndian.PutUint16(v[o+4:o+6], 0)          // MemberID is empty
-		binary.BigEndian.PutUint32(v[o+6:o+10], 1)         // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // GenerationIDOrMemberEpoch
+		binary.BigEndian.PutUint16(v[o+4:], 0)          // MemberID is empty
+		binary.BigEndian.PutUint32(v[o+6:], 1)          // one element
 		o += 10
 		{
 			x := &x.Topics[0]
@@ -1624,19 +1745,19 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
-				binary.BigEndian.PutUint16(v[o+12:o+14], 0) // CommittedMetadata is empty
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint16(v[o+12:], 0) // CommittedMetadata is empty
 				o += 14
 			}
 		}
@@ -1644,20 +1765,21 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 6:
-		end := len(dst) + 428
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 428
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[428]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 8<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[428]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 8<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -1668,14 +1790,14 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // GenerationIDOrMemberEpoch
-		binary.BigEndian.PutUint16(v[o+4:o+6], 0)          // MemberID is empty
-		binary.BigEndian.PutUint32(v[o+6:o+10], 1)         // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // GenerationIDOrMemberEpoch
+		binary.BigEndian.PutUint16(v[o+4:], 0)          // MemberID is empty
+		binary.BigEndian.PutUint32(v[o+6:], 1)          // one element
 		o += 10
 		{
 			x := &x.Topics[0]
@@ -1688,20 +1810,20 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
-				binary.BigEndian.PutUint32(v[o+12:o+16], 0xffffffff) // CommittedLeaderEpoch
-				binary.BigEndian.PutUint16(v[o+16:o+18], 0)          // CommittedMetadata is empty
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint32(v[o+12:], 0xffffffff) // CommittedLeaderEpoch
+				binary.BigEndian.PutUint16(v[o+16:], 0)          // CommittedMetadata is empty
 				o += 18
 			}
 		}
@@ -1709,20 +1831,21 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 7:
-		end := len(dst) + 430
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 430
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[430]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 8<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[430]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 8<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -1733,15 +1856,15 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // GenerationIDOrMemberEpoch
-		binary.BigEndian.PutUint16(v[o+4:o+6], 0)          // MemberID is empty
-		binary.BigEndian.PutUint16(v[o+6:o+8], 0xffff)     // GroupInstanceID is null
-		binary.BigEndian.PutUint32(v[o+8:o+12], 1)         // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // GenerationIDOrMemberEpoch
+		binary.BigEndian.PutUint16(v[o+4:], 0)          // MemberID is empty
+		binary.BigEndian.PutUint16(v[o+6:], 0xffff)     // GroupInstanceID is null
+		binary.BigEndian.PutUint32(v[o+8:], 1)          // one element
 		o += 12
 		{
 			x := &x.Topics[0]
@@ -1754,20 +1877,20 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
-				binary.BigEndian.PutUint32(v[o+12:o+16], 0xffffffff) // CommittedLeaderEpoch
-				binary.BigEndian.PutUint16(v[o+16:o+18], 0)          // CommittedMetadata is empty
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint32(v[o+12:], 0xffffffff) // CommittedLeaderEpoch
+				binary.BigEndian.PutUint16(v[o+16:], 0)          // CommittedMetadata is empty
 				o += 18
 			}
 		}
@@ -1775,20 +1898,21 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 8, 9:
-		end := len(dst) + 423
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 423
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[423]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 8<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[423]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 8<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -1806,10 +1930,10 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // GenerationIDOrMemberEpoch
-		v[o+4] = 1                                         // MemberID is empty
-		v[o+5] = 0                                         // GroupInstanceID is null
-		v[o+6] = 2                                         // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // GenerationIDOrMemberEpoch
+		v[o+4] = 1                                      // MemberID is empty
+		v[o+5] = 0                                      // GroupInstanceID is null
+		v[o+6] = 2                                      // one element
 		o += 7
 		{
 			x := &x.Topics[0]
@@ -1832,11 +1956,11 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
-				binary.BigEndian.PutUint32(v[o+12:o+16], 0xffffffff) // CommittedLeaderEpoch
-				v[o+16] = 1                                          // CommittedMetadata is empty
-				v[o+17] = 0                                          // no tagged fields
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint32(v[o+12:], 0xffffffff) // CommittedLeaderEpoch
+				v[o+16] = 1                                      // CommittedMetadata is empty
+				v[o+17] = 0                                      // no tagged fields
 				o += 18
 			}
 			v[o+0] = 0 // no tagged fields
@@ -1848,20 +1972,21 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 10:
-		end := len(dst) + 312
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 312
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[312]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 8<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[312]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 8<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -1879,10 +2004,10 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // GenerationIDOrMemberEpoch
-		v[o+4] = 1                                         // MemberID is empty
-		v[o+5] = 0                                         // GroupInstanceID is null
-		v[o+6] = 2                                         // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // GenerationIDOrMemberEpoch
+		v[o+4] = 1                                      // MemberID is empty
+		v[o+5] = 0                                      // GroupInstanceID is null
+		v[o+6] = 2                                      // one element
 		o += 7
 		{
 			x := &x.Topics[0]
@@ -1890,17 +2015,17 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
 				break
 			}
-			*(*[16]byte)(v[o+0 : o+16]) = x.ID
+			*(*[16]byte)(v[o+0:]) = x.ID
 			v[o+16] = 2 // one element
 			o += 17
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
-				binary.BigEndian.PutUint32(v[o+12:o+16], 0xffffffff) // CommittedLeaderEpoch
-				v[o+16] = 1                                          // CommittedMetadata is empty
-				v[o+17] = 0                                          // no tagged fields
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint32(v[o+12:], 0xffffffff) // CommittedLeaderEpoch
+				v[o+16] = 1                                      // CommittedMetadata is empty
+				v[o+17] = 0                                      // no tagged fields
 				o += 18
 			}
 			v[o+0] = 0 // no tagged fields

@@ -264,10 +264,34 @@ func kwUnchanged_Beating[Stale_RunGoGenerate ~struct {
 
 func append_Fetched_Topics_Partitions_v0(b []byte, all []*Served) []byte {
 	for _, x := range all {
-		var w []byte
 		if x == nil {
 			return nil
 		}
+		switch {
+		default: // a usual element
+			if x.Result == nil {
+				break
+			}
+			end := len(b) + 18
+			if len(x.Records) > 0 || uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[18]byte)(b[len(b):end:end]), 0
+			if x.Result == nil {
+				break
+			}
+			if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+				break
+			}
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+			binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+			binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+			binary.BigEndian.PutUint32(v[o+14:], 0) // Records is empty
+			o += 18
+			b = b[:len(b)+o]
+			continue
+		}
+		var w []byte
 		if x.Result == nil {
 			return nil
 		}
@@ -310,10 +334,10 @@ func append_Fetched_Topics_v0(b []byte, all []Topic[*Served, fastcodec.UUID]) []
 }
 
 func append_Fetched_v0(b []byte, x *Fetched) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if (x.Result.Code != 0) && !(func() bool {
 		for i := range x.Topics {
 			if x := &x.Topics[i]; !(x == nil) && (func() bool {
@@ -342,10 +366,10 @@ func append_Fetched_v0(b []byte, x *Fetched) []byte {
 }
 
 func append_Fetched_v1(b []byte, x *Fetched) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if (x.Result.Code != 0) && !(func() bool {
 		for i := range x.Topics {
 			if x := &x.Topics[i]; !(x == nil) && (func() bool {
@@ -376,10 +400,10 @@ func append_Fetched_v1(b []byte, x *Fetched) []byte {
 
 func append_Fetched_Topics_Partitions_AbortedTransactions_v4(b []byte, all []*Aborted) []byte {
 	for _, x := range all {
-		var w []byte
 		if x == nil {
 			return nil
 		}
+		var w []byte
 		b, w = kwExtend(b, 16)
 		binary.BigEndian.PutUint64(w[0:8], uint64(x.Producer))
 		binary.BigEndian.PutUint64(w[8:16], uint64(x.First))
@@ -389,10 +413,36 @@ func append_Fetched_Topics_Partitions_AbortedTransactions_v4(b []byte, all []*Ab
 
 func append_Fetched_Topics_Partitions_v4(b []byte, all []*Served) []byte {
 	for _, x := range all {
-		var w []byte
 		if x == nil {
 			return nil
 		}
+		switch {
+		default: // a usual element
+			if x.Result == nil {
+				break
+			}
+			end := len(b) + 30
+			if len(x.Aborted) > 0 || len(x.Records) > 0 || uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[30]byte)(b[len(b):end:end]), 0
+			if x.Result == nil {
+				break
+			}
+			if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+				break
+			}
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+			binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+			binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+			binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+			binary.BigEndian.PutUint32(v[o+22:], 0) // AbortedTransactions is empty
+			binary.BigEndian.PutUint32(v[o+26:], 0) // Records is empty
+			o += 30
+			b = b[:len(b)+o]
+			continue
+		}
+		var w []byte
 		if x.Result == nil {
 			return nil
 		}
@@ -443,10 +493,10 @@ func append_Fetched_Topics_v4(b []byte, all []Topic[*Served, fastcodec.UUID]) []
 }
 
 func append_Fetched_v4(b []byte, x *Fetched) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if (x.Result.Code != 0) && !(func() bool {
 		for i := range x.Topics {
 			if x := &x.Topics[i]; !(x == nil) && (func() bool {
@@ -477,10 +527,37 @@ func append_Fetched_v4(b []byte, x *Fetched) []byte {
 
 func append_Fetched_Topics_Partitions_v5(b []byte, all []*Served) []byte {
 	for _, x := range all {
-		var w []byte
 		if x == nil {
 			return nil
 		}
+		switch {
+		default: // a usual element
+			if x.Result == nil {
+				break
+			}
+			end := len(b) + 38
+			if len(x.Aborted) > 0 || len(x.Records) > 0 || uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[38]byte)(b[len(b):end:end]), 0
+			if x.Result == nil {
+				break
+			}
+			if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+				break
+			}
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+			binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+			binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+			binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+			binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
+			binary.BigEndian.PutUint32(v[o+30:], 0)                  // AbortedTransactions is empty
+			binary.BigEndian.PutUint32(v[o+34:], 0)                  // Records is empty
+			o += 38
+			b = b[:len(b)+o]
+			continue
+		}
+		var w []byte
 		if x.Result == nil {
 			return nil
 		}
@@ -532,10 +609,10 @@ func append_Fetched_Topics_v5(b []byte, all []Topic[*Served, fastcodec.UUID]) []
 }
 
 func append_Fetched_v5(b []byte, x *Fetched) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if (x.Result.Code != 0) && !(func() bool {
 		for i := range x.Topics {
 			if x := &x.Topics[i]; !(x == nil) && (func() bool {
@@ -565,10 +642,10 @@ func append_Fetched_v5(b []byte, x *Fetched) []byte {
 }
 
 func append_Fetched_v7(b []byte, x *Fetched) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 14)
 	binary.BigEndian.PutUint32(w[0:4], 0) // ThrottleTimeMs
 	binary.BigEndian.PutUint16(w[4:6], uint16(x.Result.Code))
@@ -584,10 +661,38 @@ func append_Fetched_v7(b []byte, x *Fetched) []byte {
 
 func append_Fetched_Topics_Partitions_v11(b []byte, all []*Served) []byte {
 	for _, x := range all {
-		var w []byte
 		if x == nil {
 			return nil
 		}
+		switch {
+		default: // a usual element
+			if x.Result == nil {
+				break
+			}
+			end := len(b) + 42
+			if len(x.Aborted) > 0 || len(x.Records) > 0 || uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[42]byte)(b[len(b):end:end]), 0
+			if x.Result == nil {
+				break
+			}
+			if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+				break
+			}
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+			binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+			binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+			binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+			binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
+			binary.BigEndian.PutUint32(v[o+30:], 0)                  // AbortedTransactions is empty
+			binary.BigEndian.PutUint32(v[o+34:], 0xffffffff)         // PreferredReadReplica
+			binary.BigEndian.PutUint32(v[o+38:], 0)                  // Records is empty
+			o += 42
+			b = b[:len(b)+o]
+			continue
+		}
+		var w []byte
 		if x.Result == nil {
 			return nil
 		}
@@ -640,10 +745,10 @@ func append_Fetched_Topics_v11(b []byte, all []Topic[*Served, fastcodec.UUID]) [
 }
 
 func append_Fetched_v11(b []byte, x *Fetched) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 14)
 	binary.BigEndian.PutUint32(w[0:4], 0) // ThrottleTimeMs
 	binary.BigEndian.PutUint16(w[4:6], uint16(x.Result.Code))
@@ -659,10 +764,10 @@ func append_Fetched_v11(b []byte, x *Fetched) []byte {
 
 func append_Fetched_Topics_Partitions_AbortedTransactions_v12(b []byte, all []*Aborted) []byte {
 	for _, x := range all {
-		var w []byte
 		if x == nil {
 			return nil
 		}
+		var w []byte
 		b, w = kwExtend(b, 17)
 		binary.BigEndian.PutUint64(w[0:8], uint64(x.Producer))
 		binary.BigEndian.PutUint64(w[8:16], uint64(x.First))
@@ -672,10 +777,10 @@ func append_Fetched_Topics_Partitions_AbortedTransactions_v12(b []byte, all []*A
 }
 
 func append_Fetched_Topics_Partitions_CurrentLeader_v12(b []byte, x *struct{ *Leader }) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if x.Leader == nil {
 		return nil
 	}
@@ -688,10 +793,40 @@ func append_Fetched_Topics_Partitions_CurrentLeader_v12(b []byte, x *struct{ *Le
 
 func append_Fetched_Topics_Partitions_v12(b []byte, all []*Served) []byte {
 	for _, x := range all {
-		var w []byte
 		if x == nil {
 			return nil
 		}
+		switch {
+		default: // a usual element
+			if x.Result == nil {
+				break
+			}
+			end := len(b) + 37
+			if len(x.Aborted) > 0 || len(x.Records) > 0 || uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[37]byte)(b[len(b):end:end]), 0
+			if x.Result == nil {
+				break
+			}
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+			binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+			binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+			binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+			binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
+			v[o+30] = 1                                              // AbortedTransactions is empty
+			binary.BigEndian.PutUint32(v[o+31:], 0xffffffff)         // PreferredReadReplica
+			v[o+35] = 1                                              // Records is empty
+			o += 36
+			if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+				break
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+			b = b[:len(b)+o]
+			continue
+		}
+		var w []byte
 		if x.Result == nil {
 			return nil
 		}
@@ -753,10 +888,10 @@ func append_Fetched_Topics_v12(b []byte, all []Topic[*Served, fastcodec.UUID]) [
 }
 
 func append_Fetched_v12(b []byte, x *Fetched) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 11)
 	binary.BigEndian.PutUint32(w[0:4], 0) // ThrottleTimeMs
 	binary.BigEndian.PutUint16(w[4:6], uint16(x.Result.Code))
@@ -795,10 +930,10 @@ func append_Fetched_Topics_v13(b []byte, all []Topic[*Served, fastcodec.UUID]) [
 }
 
 func append_Fetched_v13(b []byte, x *Fetched) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 11)
 	binary.BigEndian.PutUint32(w[0:4], 0) // ThrottleTimeMs
 	binary.BigEndian.PutUint16(w[4:6], uint16(x.Result.Code))
@@ -817,6 +952,47 @@ func append_Fetched_v13(b []byte, x *Fetched) []byte {
 func append_Fetched_NodeEndpoints_v16(b []byte, all []Endpoint) []byte {
 	for i := range all {
 		x := &all[i]
+		switch {
+		default: // a usual element
+			end := len(b) + 264
+			if uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[264]byte)(b[len(b):end:end]), 0
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+			o += 4
+			{
+				s := []byte(x.Host)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.Port))
+			o += 4
+			if x.Rack == nil {
+				v[o+0] = 0 // Rack is null
+				o += 1
+			} else {
+				{
+					s := []byte(*x.Rack)
+					if len(s) > 126 {
+						break
+					}
+					v[o+0] = byte(len(s) + 1)
+					o += 1
+					kwPut((*[126]byte)(v[o:]), s)
+					o += len(s)
+				}
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+			b = b[:len(b)+o]
+			continue
+		}
 		var w []byte
 		b, w = kwExtend(b, 4)
 		binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
@@ -838,10 +1014,10 @@ func append_Fetched_NodeEndpoints_v16(b []byte, all []Endpoint) []byte {
 }
 
 func append_Fetched_v16(b []byte, x *Fetched) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 11)
 	binary.BigEndian.PutUint32(w[0:4], 0) // ThrottleTimeMs
 	binary.BigEndian.PutUint16(w[4:6], uint16(x.Result.Code))
@@ -883,11 +1059,12 @@ func (*Fetched) MessageName() string { return "FetchResponse" }
 func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 	switch version {
 	case 0:
-		end := len(dst) + 154
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 154
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[154]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[154]byte)(b[len(b):end:end]), 0
 		if (x.Result.Code != 0) && !(func() bool {
 			for i := range x.Topics {
 				if x := &x.Topics[i]; !(x == nil) && (func() bool {
@@ -905,7 +1082,7 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}()) {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
 			x := &x.Topics[0]
@@ -918,12 +1095,12 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := x.Partitions[0]
@@ -934,14 +1111,14 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
 				o += 14
 				if len(x.Records) > 16382 {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
 				o += 4
 				b = b[:len(b)+o]
 				b = append(b, x.Records...)
@@ -949,11 +1126,12 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		return b, nil
 	case 1, 2, 3:
-		end := len(dst) + 158
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 158
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[158]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[158]byte)(b[len(b):end:end]), 0
 		if (x.Result.Code != 0) && !(func() bool {
 			for i := range x.Topics {
 				if x := &x.Topics[i]; !(x == nil) && (func() bool {
@@ -971,8 +1149,8 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}()) {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint32(v[o+4:o+8], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
 		o += 8
 		{
 			x := &x.Topics[0]
@@ -985,12 +1163,12 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := x.Partitions[0]
@@ -1001,14 +1179,14 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
 				o += 14
 				if len(x.Records) > 16382 {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
 				o += 4
 				b = b[:len(b)+o]
 				b = append(b, x.Records...)
@@ -1016,11 +1194,12 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		return b, nil
 	case 4:
-		end := len(dst) + 186
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 186
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[186]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[186]byte)(b[len(b):end:end]), 0
 		if (x.Result.Code != 0) && !(func() bool {
 			for i := range x.Topics {
 				if x := &x.Topics[i]; !(x == nil) && (func() bool {
@@ -1038,8 +1217,8 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}()) {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint32(v[o+4:o+8], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
 		o += 8
 		{
 			x := &x.Topics[0]
@@ -1052,12 +1231,12 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := x.Partitions[0]
@@ -1068,23 +1247,23 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
-				binary.BigEndian.PutUint32(v[o+22:o+26], 1) // one element
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint32(v[o+22:], 1) // one element
 				o += 26
 				{
 					x := x.Aborted[0]
 					_ = x
-					binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.Producer))
-					binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.First))
+					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
 					o += 16
 				}
 				if len(x.Records) > 16382 {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
 				o += 4
 				b = b[:len(b)+o]
 				b = append(b, x.Records...)
@@ -1092,11 +1271,12 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		return b, nil
 	case 5, 6:
-		end := len(dst) + 194
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 194
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[194]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[194]byte)(b[len(b):end:end]), 0
 		if (x.Result.Code != 0) && !(func() bool {
 			for i := range x.Topics {
 				if x := &x.Topics[i]; !(x == nil) && (func() bool {
@@ -1114,8 +1294,8 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}()) {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint32(v[o+4:o+8], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
 		o += 8
 		{
 			x := &x.Topics[0]
@@ -1128,12 +1308,12 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := x.Partitions[0]
@@ -1144,24 +1324,24 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:o+30], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+30:o+34], 1)                  // one element
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+30:], 1)                  // one element
 				o += 34
 				{
 					x := x.Aborted[0]
 					_ = x
-					binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.Producer))
-					binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.First))
+					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
 					o += 16
 				}
 				if len(x.Records) > 16382 {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
 				o += 4
 				b = b[:len(b)+o]
 				b = append(b, x.Records...)
@@ -1169,15 +1349,16 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		return b, nil
 	case 7, 8, 9, 10:
-		end := len(dst) + 200
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 200
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[200]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 0)  // SessionID
-		binary.BigEndian.PutUint32(v[o+10:o+14], 1) // one element
+		v, o := (*[200]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0)  // SessionID
+		binary.BigEndian.PutUint32(v[o+10:], 1) // one element
 		o += 14
 		{
 			x := &x.Topics[0]
@@ -1190,12 +1371,12 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := x.Partitions[0]
@@ -1206,24 +1387,24 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:o+30], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+30:o+34], 1)                  // one element
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+30:], 1)                  // one element
 				o += 34
 				{
 					x := x.Aborted[0]
 					_ = x
-					binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.Producer))
-					binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.First))
+					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
 					o += 16
 				}
 				if len(x.Records) > 16382 {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
 				o += 4
 				b = b[:len(b)+o]
 				b = append(b, x.Records...)
@@ -1231,15 +1412,16 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		return b, nil
 	case 11:
-		end := len(dst) + 204
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 204
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[204]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 0)  // SessionID
-		binary.BigEndian.PutUint32(v[o+10:o+14], 1) // one element
+		v, o := (*[204]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0)  // SessionID
+		binary.BigEndian.PutUint32(v[o+10:], 1) // one element
 		o += 14
 		{
 			x := &x.Topics[0]
@@ -1252,12 +1434,12 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := x.Partitions[0]
@@ -1268,26 +1450,26 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:o+30], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+30:o+34], 1)                  // one element
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+30:], 1)                  // one element
 				o += 34
 				{
 					x := x.Aborted[0]
 					_ = x
-					binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.Producer))
-					binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.First))
+					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
 					o += 16
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // PreferredReadReplica
+				binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // PreferredReadReplica
 				o += 4
 				if len(x.Records) > 16382 {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
 				o += 4
 				b = b[:len(b)+o]
 				b = append(b, x.Records...)
@@ -1295,15 +1477,16 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		return b, nil
 	case 12:
-		end := len(dst) + 193
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 193
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[193]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 0) // SessionID
-		v[o+10] = 2                                // one element
+		v, o := (*[193]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0) // SessionID
+		v[o+10] = 2                            // one element
 		o += 11
 		{
 			x := &x.Topics[0]
@@ -1329,22 +1512,22 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if x.Result == nil {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:o+30], 0xffffffffffffffff) // LogStartOffset
-				v[o+30] = 2                                                  // one element
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
+				v[o+30] = 2                                              // one element
 				o += 31
 				{
 					x := x.Aborted[0]
 					_ = x
-					binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.Producer))
-					binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.First))
+					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
 					v[o+16] = 0 // no tagged fields
 					o += 17
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // PreferredReadReplica
+				binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // PreferredReadReplica
 				o += 4
 				if len(x.Records) > 16382 {
 					break
@@ -1362,15 +1545,16 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 		b = append(b, 0) // no tagged fields
 		return b, nil
 	case 13, 14, 15:
-		end := len(dst) + 82
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 82
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[82]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 0) // SessionID
-		v[o+10] = 2                                // one element
+		v, o := (*[82]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0) // SessionID
+		v[o+10] = 2                            // one element
 		o += 11
 		{
 			x := &x.Topics[0]
@@ -1378,8 +1562,8 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 			if x.ID.IsZero() && len(x.Name) > 0 {
 				break
 			}
-			binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.ID.Hi))
-			binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.ID.Lo))
+			binary.BigEndian.PutUint64(v[o+0:], uint64(x.ID.Hi))
+			binary.BigEndian.PutUint64(v[o+8:], uint64(x.ID.Lo))
 			v[o+16] = 2 // one element
 			o += 17
 			{
@@ -1388,22 +1572,22 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if x.Result == nil {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:o+30], 0xffffffffffffffff) // LogStartOffset
-				v[o+30] = 2                                                  // one element
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
+				v[o+30] = 2                                              // one element
 				o += 31
 				{
 					x := x.Aborted[0]
 					_ = x
-					binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.Producer))
-					binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.First))
+					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
 					v[o+16] = 0 // no tagged fields
 					o += 17
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // PreferredReadReplica
+				binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // PreferredReadReplica
 				o += 4
 				if len(x.Records) > 16382 {
 					break
@@ -1421,15 +1605,16 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 		b = append(b, 0) // no tagged fields
 		return b, nil
 	case 16, 17, 18:
-		end := len(dst) + 82
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 82
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[82]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 0) // SessionID
-		v[o+10] = 2                                // one element
+		v, o := (*[82]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0) // SessionID
+		v[o+10] = 2                            // one element
 		o += 11
 		{
 			x := &x.Topics[0]
@@ -1437,8 +1622,8 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 			if x.ID.IsZero() && len(x.Name) > 0 {
 				break
 			}
-			binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.ID.Hi))
-			binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.ID.Lo))
+			binary.BigEndian.PutUint64(v[o+0:], uint64(x.ID.Hi))
+			binary.BigEndian.PutUint64(v[o+8:], uint64(x.ID.Lo))
 			v[o+16] = 2 // one element
 			o += 17
 			{
@@ -1447,22 +1632,22 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if x.Result == nil {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:o+30], 0xffffffffffffffff) // LogStartOffset
-				v[o+30] = 2                                                  // one element
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
+				v[o+30] = 2                                              // one element
 				o += 31
 				{
 					x := x.Aborted[0]
 					_ = x
-					binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.Producer))
-					binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.First))
+					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
 					v[o+16] = 0 // no tagged fields
 					o += 17
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // PreferredReadReplica
+				binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // PreferredReadReplica
 				o += 4
 				if len(x.Records) > 16382 {
 					break
@@ -1516,12 +1701,13 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
 	case 0:
-		end := len(dst) + 162
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 162
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[162]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[162]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
 		if (x.Result.Code != 0) && !(func() bool {
@@ -1541,7 +1727,7 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 		}()) {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
 			x := &x.Topics[0]
@@ -1554,12 +1740,12 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := x.Partitions[0]
@@ -1570,14 +1756,14 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
 				o += 14
 				if len(x.Records) > 16382 {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
 				o += 4
 				b = b[:len(b)+o]
 				b = append(b, x.Records...)
@@ -1586,12 +1772,13 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 1, 2, 3:
-		end := len(dst) + 166
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 166
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[166]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[166]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
 		if (x.Result.Code != 0) && !(func() bool {
@@ -1611,8 +1798,8 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 		}()) {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint32(v[o+4:o+8], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
 		o += 8
 		{
 			x := &x.Topics[0]
@@ -1625,12 +1812,12 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := x.Partitions[0]
@@ -1641,14 +1828,14 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
 				o += 14
 				if len(x.Records) > 16382 {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
 				o += 4
 				b = b[:len(b)+o]
 				b = append(b, x.Records...)
@@ -1657,12 +1844,13 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 4:
-		end := len(dst) + 194
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 194
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[194]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[194]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
 		if (x.Result.Code != 0) && !(func() bool {
@@ -1682,8 +1870,8 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 		}()) {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint32(v[o+4:o+8], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
 		o += 8
 		{
 			x := &x.Topics[0]
@@ -1696,12 +1884,12 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := x.Partitions[0]
@@ -1712,23 +1900,23 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
-				binary.BigEndian.PutUint32(v[o+22:o+26], 1) // one element
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint32(v[o+22:], 1) // one element
 				o += 26
 				{
 					x := x.Aborted[0]
 					_ = x
-					binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.Producer))
-					binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.First))
+					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
 					o += 16
 				}
 				if len(x.Records) > 16382 {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
 				o += 4
 				b = b[:len(b)+o]
 				b = append(b, x.Records...)
@@ -1737,12 +1925,13 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 5, 6:
-		end := len(dst) + 202
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 202
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[202]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[202]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
 		if (x.Result.Code != 0) && !(func() bool {
@@ -1762,8 +1951,8 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 		}()) {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint32(v[o+4:o+8], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
 		o += 8
 		{
 			x := &x.Topics[0]
@@ -1776,12 +1965,12 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := x.Partitions[0]
@@ -1792,24 +1981,24 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:o+30], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+30:o+34], 1)                  // one element
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+30:], 1)                  // one element
 				o += 34
 				{
 					x := x.Aborted[0]
 					_ = x
-					binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.Producer))
-					binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.First))
+					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
 					o += 16
 				}
 				if len(x.Records) > 16382 {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
 				o += 4
 				b = b[:len(b)+o]
 				b = append(b, x.Records...)
@@ -1818,18 +2007,19 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 7, 8, 9, 10:
-		end := len(dst) + 208
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 208
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[208]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[208]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 0)  // SessionID
-		binary.BigEndian.PutUint32(v[o+10:o+14], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0)  // SessionID
+		binary.BigEndian.PutUint32(v[o+10:], 1) // one element
 		o += 14
 		{
 			x := &x.Topics[0]
@@ -1842,12 +2032,12 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := x.Partitions[0]
@@ -1858,24 +2048,24 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:o+30], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+30:o+34], 1)                  // one element
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+30:], 1)                  // one element
 				o += 34
 				{
 					x := x.Aborted[0]
 					_ = x
-					binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.Producer))
-					binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.First))
+					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
 					o += 16
 				}
 				if len(x.Records) > 16382 {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
 				o += 4
 				b = b[:len(b)+o]
 				b = append(b, x.Records...)
@@ -1884,18 +2074,19 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 11:
-		end := len(dst) + 212
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 212
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[212]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[212]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 0)  // SessionID
-		binary.BigEndian.PutUint32(v[o+10:o+14], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0)  // SessionID
+		binary.BigEndian.PutUint32(v[o+10:], 1) // one element
 		o += 14
 		{
 			x := &x.Topics[0]
@@ -1908,12 +2099,12 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := x.Partitions[0]
@@ -1924,26 +2115,26 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:o+30], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+30:o+34], 1)                  // one element
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+30:], 1)                  // one element
 				o += 34
 				{
 					x := x.Aborted[0]
 					_ = x
-					binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.Producer))
-					binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.First))
+					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
 					o += 16
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // PreferredReadReplica
+				binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // PreferredReadReplica
 				o += 4
 				if len(x.Records) > 16382 {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
 				o += 4
 				b = b[:len(b)+o]
 				b = append(b, x.Records...)
@@ -1952,19 +2143,20 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 12:
-		end := len(dst) + 202
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 202
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[202]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[202]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		v[o+8] = 0 // no tagged fields in the header
 		o += 9
 		stored = o
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 0) // SessionID
-		v[o+10] = 2                                // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0) // SessionID
+		v[o+10] = 2                            // one element
 		o += 11
 		{
 			x := &x.Topics[0]
@@ -1990,22 +2182,22 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 				if x.Result == nil {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:o+30], 0xffffffffffffffff) // LogStartOffset
-				v[o+30] = 2                                                  // one element
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
+				v[o+30] = 2                                              // one element
 				o += 31
 				{
 					x := x.Aborted[0]
 					_ = x
-					binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.Producer))
-					binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.First))
+					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
 					v[o+16] = 0 // no tagged fields
 					o += 17
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // PreferredReadReplica
+				binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // PreferredReadReplica
 				o += 4
 				if len(x.Records) > 16382 {
 					break
@@ -2024,19 +2216,20 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 13, 14, 15:
-		end := len(dst) + 91
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 91
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[91]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[91]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		v[o+8] = 0 // no tagged fields in the header
 		o += 9
 		stored = o
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 0) // SessionID
-		v[o+10] = 2                                // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0) // SessionID
+		v[o+10] = 2                            // one element
 		o += 11
 		{
 			x := &x.Topics[0]
@@ -2044,8 +2237,8 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 			if x.ID.IsZero() && len(x.Name) > 0 {
 				break
 			}
-			binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.ID.Hi))
-			binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.ID.Lo))
+			binary.BigEndian.PutUint64(v[o+0:], uint64(x.ID.Hi))
+			binary.BigEndian.PutUint64(v[o+8:], uint64(x.ID.Lo))
 			v[o+16] = 2 // one element
 			o += 17
 			{
@@ -2054,22 +2247,22 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 				if x.Result == nil {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:o+30], 0xffffffffffffffff) // LogStartOffset
-				v[o+30] = 2                                                  // one element
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
+				v[o+30] = 2                                              // one element
 				o += 31
 				{
 					x := x.Aborted[0]
 					_ = x
-					binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.Producer))
-					binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.First))
+					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
 					v[o+16] = 0 // no tagged fields
 					o += 17
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // PreferredReadReplica
+				binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // PreferredReadReplica
 				o += 4
 				if len(x.Records) > 16382 {
 					break
@@ -2088,19 +2281,20 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 16, 17, 18:
-		end := len(dst) + 91
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 91
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[91]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[91]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		v[o+8] = 0 // no tagged fields in the header
 		o += 9
 		stored = o
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 0) // SessionID
-		v[o+10] = 2                                // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0) // SessionID
+		v[o+10] = 2                            // one element
 		o += 11
 		{
 			x := &x.Topics[0]
@@ -2108,8 +2302,8 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 			if x.ID.IsZero() && len(x.Name) > 0 {
 				break
 			}
-			binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.ID.Hi))
-			binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.ID.Lo))
+			binary.BigEndian.PutUint64(v[o+0:], uint64(x.ID.Hi))
+			binary.BigEndian.PutUint64(v[o+8:], uint64(x.ID.Lo))
 			v[o+16] = 2 // one element
 			o += 17
 			{
@@ -2118,22 +2312,22 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 				if x.Result == nil {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:o+30], 0xffffffffffffffff) // LogStartOffset
-				v[o+30] = 2                                                  // one element
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
+				v[o+30] = 2                                              // one element
 				o += 31
 				{
 					x := x.Aborted[0]
 					_ = x
-					binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.Producer))
-					binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.First))
+					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
 					v[o+16] = 0 // no tagged fields
 					o += 17
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // PreferredReadReplica
+				binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // PreferredReadReplica
 				o += 4
 				if len(x.Records) > 16382 {
 					break
@@ -2313,6 +2507,41 @@ func fill_Fetched_NodeEndpoints(d *fetch.ResponseNodeEndpointData, x *Endpoint, 
 func append_Described_Topics_Partitions_v0(b []byte, all []Partition) []byte {
 	for i := range all {
 		x := &all[i]
+		switch {
+		default: // a usual element
+			if x.Leader == nil {
+				break
+			}
+			idsReplicaNodes := x.Replicas
+			idsIsrNodes := x.Replicas
+			end := len(b) + 44
+			if len(idsReplicaNodes) != 3 || len(idsIsrNodes) != 3 || len(x.Eligible) > 0 || len(x.Last) > 0 || uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[44]byte)(b[len(b):end:end]), 0
+			if x.Leader == nil {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:], uint16(x.Result.Code))
+			binary.BigEndian.PutUint32(v[o+2:], uint32(x.ID))
+			binary.BigEndian.PutUint32(v[o+6:], uint32(x.Leader.ID))
+			binary.BigEndian.PutUint32(v[o+10:], uint32(x.Leader.Epoch))
+			v[o+14] = 4 // the count
+			binary.BigEndian.PutUint32(v[o+15:], uint32(idsReplicaNodes[0]))
+			binary.BigEndian.PutUint32(v[o+19:], uint32(idsReplicaNodes[1]))
+			binary.BigEndian.PutUint32(v[o+23:], uint32(idsReplicaNodes[2]))
+			v[o+27] = 4 // the count
+			binary.BigEndian.PutUint32(v[o+28:], uint32(idsIsrNodes[0]))
+			binary.BigEndian.PutUint32(v[o+32:], uint32(idsIsrNodes[1]))
+			binary.BigEndian.PutUint32(v[o+36:], uint32(idsIsrNodes[2]))
+			v[o+40] = 1 // EligibleLeaderReplicas is empty
+			v[o+41] = byte(kwBit(x.Last != nil))
+			v[o+42] = 1 // OfflineReplicas is empty
+			v[o+43] = 0 // no tagged fields
+			o += 44
+			b = b[:len(b)+o]
+			continue
+		}
 		var w []byte
 		if x.Leader == nil {
 			return nil
@@ -2387,10 +2616,10 @@ func append_Described_Topics_Partitions_v0(b []byte, all []Partition) []byte {
 
 func append_Described_Topics_v0(b []byte, all []*Topic[Partition, ID]) []byte {
 	for _, x := range all {
-		var w []byte
 		if x == nil {
 			return nil
 		}
+		var w []byte
 		b, w = kwExtend(b, 2)
 		binary.BigEndian.PutUint16(w[0:2], 0) // ErrorCode
 		if x.Name == nil {
@@ -2418,10 +2647,10 @@ func append_Described_Topics_v0(b []byte, all []*Topic[Partition, ID]) []byte {
 }
 
 func append_Described_NextCursor_v0(b []byte, x *Cursor) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if b = kwString(b, []byte(x.Topic), true); b == nil {
 		return nil
 	}
@@ -2432,10 +2661,10 @@ func append_Described_NextCursor_v0(b []byte, x *Cursor) []byte {
 }
 
 func append_Described_v0(b []byte, x *Described) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 5)
 	binary.BigEndian.PutUint32(w[0:4], uint32(x.Throttle))
 	w[4] = byte(len(x.Topics) + 1)
@@ -2597,6 +2826,36 @@ func fill_Described_NextCursor(d *describetopicpartitions.ResponseNextCursorData
 func append_Joined_Members_v0(b []byte, all []Member) []byte {
 	for i := range all {
 		x := &all[i]
+		switch {
+		default: // a usual element
+			end := len(b) + 258
+			if len(x.Metadata) > 126 || uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[258]byte)(b[len(b):end:end]), 0
+			{
+				s := x.ID
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.Metadata)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+				o += 4
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			b = b[:len(b)+o]
+			continue
+		}
 		var w []byte
 		if b = kwString(b, x.ID, false); b == nil {
 			return nil
@@ -2613,10 +2872,10 @@ func append_Joined_Members_v0(b []byte, all []Member) []byte {
 }
 
 func append_Joined_v0(b []byte, x *Joined) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if x.Skip != false {
 		return nil
 	}
@@ -2647,10 +2906,10 @@ func append_Joined_v0(b []byte, x *Joined) []byte {
 }
 
 func append_Joined_v2(b []byte, x *Joined) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if x.Skip != false {
 		return nil
 	}
@@ -2684,6 +2943,51 @@ func append_Joined_v2(b []byte, x *Joined) []byte {
 func append_Joined_Members_v5(b []byte, all []Member) []byte {
 	for i := range all {
 		x := &all[i]
+		switch {
+		default: // a usual element
+			end := len(b) + 388
+			if len(x.Metadata) > 126 || uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[388]byte)(b[len(b):end:end]), 0
+			{
+				s := x.ID
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			if x.Instance == nil {
+				binary.BigEndian.PutUint16(v[o+0:], 0xffff) // GroupInstanceID is null
+				o += 2
+			} else {
+				{
+					s := x.Instance
+					if len(s) > 126 {
+						break
+					}
+					binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+					o += 2
+					kwPut((*[126]byte)(v[o:]), s)
+					o += len(s)
+				}
+			}
+			{
+				s := []byte(x.Metadata)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+				o += 4
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			b = b[:len(b)+o]
+			continue
+		}
 		var w []byte
 		if b = kwString(b, x.ID, false); b == nil {
 			return nil
@@ -2708,10 +3012,10 @@ func append_Joined_Members_v5(b []byte, all []Member) []byte {
 }
 
 func append_Joined_v5(b []byte, x *Joined) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if x.Skip != false {
 		return nil
 	}
@@ -2745,6 +3049,53 @@ func append_Joined_v5(b []byte, x *Joined) []byte {
 func append_Joined_Members_v6(b []byte, all []Member) []byte {
 	for i := range all {
 		x := &all[i]
+		switch {
+		default: // a usual element
+			end := len(b) + 383
+			if len(x.Metadata) > 126 || uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[383]byte)(b[len(b):end:end]), 0
+			{
+				s := x.ID
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			if x.Instance == nil {
+				v[o+0] = 0 // GroupInstanceID is null
+				o += 1
+			} else {
+				{
+					s := x.Instance
+					if len(s) > 126 {
+						break
+					}
+					v[o+0] = byte(len(s) + 1)
+					o += 1
+					kwPut((*[126]byte)(v[o:]), s)
+					o += len(s)
+				}
+			}
+			{
+				s := []byte(x.Metadata)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+			b = b[:len(b)+o]
+			continue
+		}
 		if b = kwString(b, x.ID, true); b == nil {
 			return nil
 		}
@@ -2767,10 +3118,10 @@ func append_Joined_Members_v6(b []byte, all []Member) []byte {
 }
 
 func append_Joined_v6(b []byte, x *Joined) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if x.Skip != false {
 		return nil
 	}
@@ -2801,10 +3152,10 @@ func append_Joined_v6(b []byte, x *Joined) []byte {
 }
 
 func append_Joined_v7(b []byte, x *Joined) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if x.Skip != false {
 		return nil
 	}
@@ -2838,10 +3189,10 @@ func append_Joined_v7(b []byte, x *Joined) []byte {
 }
 
 func append_Joined_v9(b []byte, x *Joined) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 10)
 	binary.BigEndian.PutUint32(w[0:4], 0) // ThrottleTimeMs
 	binary.BigEndian.PutUint16(w[4:6], uint16(x.Result.Code))
@@ -2885,19 +3236,20 @@ func (*Joined) MessageName() string { return "JoinGroupResponse" }
 func (x *Joined) AppendTo(dst []byte, version int16) ([]byte, error) {
 	switch version {
 	case 0, 1:
-		end := len(dst) + 528
-		if x == nil || len(x.Members) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 528
+		if x == nil || len(x.Members) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[528]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[528]byte)(b[len(b):end:end]), 0
 		if x.Skip != false {
 			break
 		}
-		binary.BigEndian.PutUint16(v[o+0:o+2], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+2:o+6], 0xffffffff) // GenerationID
+		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+2:], 0xffffffff) // GenerationID
 		o += 6
 		if x.Protocol == nil {
-			binary.BigEndian.PutUint16(v[o+0:o+2], 0) // ProtocolName is empty
+			binary.BigEndian.PutUint16(v[o+0:], 0) // ProtocolName is empty
 			o += 2
 		} else {
 			{
@@ -2905,25 +3257,25 @@ func (x *Joined) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
 		}
-		binary.BigEndian.PutUint16(v[o+0:o+2], 0) // Leader is empty
+		binary.BigEndian.PutUint16(v[o+0:], 0) // Leader is empty
 		o += 2
 		{
 			s := []byte(x.ID)
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
 			x := &x.Members[0]
@@ -2933,7 +3285,7 @@ func (x *Joined) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
@@ -2943,7 +3295,7 @@ func (x *Joined) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(s)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
 				o += 4
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
@@ -2952,20 +3304,21 @@ func (x *Joined) AppendTo(dst []byte, version int16) ([]byte, error) {
 		b = b[:len(b)+o]
 		return b, nil
 	case 2, 3, 4:
-		end := len(dst) + 532
-		if x == nil || len(x.Members) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 532
+		if x == nil || len(x.Members) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[532]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[532]byte)(b[len(b):end:end]), 0
 		if x.Skip != false {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 0xffffffff) // GenerationID
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0xffffffff) // GenerationID
 		o += 10
 		if x.Protocol == nil {
-			binary.BigEndian.PutUint16(v[o+0:o+2], 0) // ProtocolName is empty
+			binary.BigEndian.PutUint16(v[o+0:], 0) // ProtocolName is empty
 			o += 2
 		} else {
 			{
@@ -2973,25 +3326,25 @@ func (x *Joined) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
 		}
-		binary.BigEndian.PutUint16(v[o+0:o+2], 0) // Leader is empty
+		binary.BigEndian.PutUint16(v[o+0:], 0) // Leader is empty
 		o += 2
 		{
 			s := []byte(x.ID)
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
 			x := &x.Members[0]
@@ -3001,7 +3354,7 @@ func (x *Joined) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
@@ -3011,7 +3364,7 @@ func (x *Joined) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(s)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
 				o += 4
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
@@ -3020,20 +3373,21 @@ func (x *Joined) AppendTo(dst []byte, version int16) ([]byte, error) {
 		b = b[:len(b)+o]
 		return b, nil
 	case 5:
-		end := len(dst) + 662
-		if x == nil || len(x.Members) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 662
+		if x == nil || len(x.Members) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[662]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[662]byte)(b[len(b):end:end]), 0
 		if x.Skip != false {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 0xffffffff) // GenerationID
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0xffffffff) // GenerationID
 		o += 10
 		if x.Protocol == nil {
-			binary.BigEndian.PutUint16(v[o+0:o+2], 0) // ProtocolName is empty
+			binary.BigEndian.PutUint16(v[o+0:], 0) // ProtocolName is empty
 			o += 2
 		} else {
 			{
@@ -3041,25 +3395,25 @@ func (x *Joined) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
 		}
-		binary.BigEndian.PutUint16(v[o+0:o+2], 0) // Leader is empty
+		binary.BigEndian.PutUint16(v[o+0:], 0) // Leader is empty
 		o += 2
 		{
 			s := []byte(x.ID)
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
 			x := &x.Members[0]
@@ -3069,13 +3423,13 @@ func (x *Joined) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
 			if x.Instance == nil {
-				binary.BigEndian.PutUint16(v[o+0:o+2], 0xffff) // GroupInstanceID is null
+				binary.BigEndian.PutUint16(v[o+0:], 0xffff) // GroupInstanceID is null
 				o += 2
 			} else {
 				{
@@ -3083,7 +3437,7 @@ func (x *Joined) AppendTo(dst []byte, version int16) ([]byte, error) {
 					if len(s) > 126 {
 						break
 					}
-					binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+					binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 					o += 2
 					kwPut((*[126]byte)(v[o:]), s)
 					o += len(s)
@@ -3094,7 +3448,7 @@ func (x *Joined) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(s)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
 				o += 4
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
@@ -3103,17 +3457,18 @@ func (x *Joined) AppendTo(dst []byte, version int16) ([]byte, error) {
 		b = b[:len(b)+o]
 		return b, nil
 	case 6:
-		end := len(dst) + 651
-		if x == nil || len(x.Members) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 651
+		if x == nil || len(x.Members) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[651]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[651]byte)(b[len(b):end:end]), 0
 		if x.Skip != false {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 0xffffffff) // GenerationID
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0xffffffff) // GenerationID
 		o += 10
 		if x.Protocol == nil {
 			v[o+0] = 1 // ProtocolName is empty
@@ -3190,17 +3545,18 @@ func (x *Joined) AppendTo(dst []byte, version int16) ([]byte, error) {
 		b = b[:len(b)+o]
 		return b, nil
 	case 7, 8:
-		end := len(dst) + 778
-		if x == nil || len(x.Members) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 778
+		if x == nil || len(x.Members) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[778]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[778]byte)(b[len(b):end:end]), 0
 		if x.Skip != false {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 0xffffffff) // GenerationID
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0xffffffff) // GenerationID
 		o += 10
 		{
 			s := []byte(x.Type)
@@ -3287,14 +3643,15 @@ func (x *Joined) AppendTo(dst []byte, version int16) ([]byte, error) {
 		b = b[:len(b)+o]
 		return b, nil
 	case 9:
-		end := len(dst) + 779
-		if x == nil || len(x.Members) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 779
+		if x == nil || len(x.Members) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[779]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 0xffffffff) // GenerationID
+		v, o := (*[779]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0xffffffff) // GenerationID
 		o += 10
 		{
 			s := []byte(x.Type)
@@ -3409,22 +3766,23 @@ func (x *Joined) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byt
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
 	case 0, 1:
-		end := len(dst) + 536
-		if x == nil || len(x.Members) != 1 || h.Key != fastcodec.JoinGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 536
+		if x == nil || len(x.Members) != 1 || h.Key != fastcodec.JoinGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[536]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[536]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
 		if x.Skip != false {
 			break
 		}
-		binary.BigEndian.PutUint16(v[o+0:o+2], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+2:o+6], 0xffffffff) // GenerationID
+		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+2:], 0xffffffff) // GenerationID
 		o += 6
 		if x.Protocol == nil {
-			binary.BigEndian.PutUint16(v[o+0:o+2], 0) // ProtocolName is empty
+			binary.BigEndian.PutUint16(v[o+0:], 0) // ProtocolName is empty
 			o += 2
 		} else {
 			{
@@ -3432,25 +3790,25 @@ func (x *Joined) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byt
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
 		}
-		binary.BigEndian.PutUint16(v[o+0:o+2], 0) // Leader is empty
+		binary.BigEndian.PutUint16(v[o+0:], 0) // Leader is empty
 		o += 2
 		{
 			s := []byte(x.ID)
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
 			x := &x.Members[0]
@@ -3460,7 +3818,7 @@ func (x *Joined) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byt
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
@@ -3470,7 +3828,7 @@ func (x *Joined) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byt
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(s)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
 				o += 4
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
@@ -3480,23 +3838,24 @@ func (x *Joined) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byt
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 2, 3, 4:
-		end := len(dst) + 540
-		if x == nil || len(x.Members) != 1 || h.Key != fastcodec.JoinGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 540
+		if x == nil || len(x.Members) != 1 || h.Key != fastcodec.JoinGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[540]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[540]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
 		if x.Skip != false {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 0xffffffff) // GenerationID
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0xffffffff) // GenerationID
 		o += 10
 		if x.Protocol == nil {
-			binary.BigEndian.PutUint16(v[o+0:o+2], 0) // ProtocolName is empty
+			binary.BigEndian.PutUint16(v[o+0:], 0) // ProtocolName is empty
 			o += 2
 		} else {
 			{
@@ -3504,25 +3863,25 @@ func (x *Joined) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byt
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
 		}
-		binary.BigEndian.PutUint16(v[o+0:o+2], 0) // Leader is empty
+		binary.BigEndian.PutUint16(v[o+0:], 0) // Leader is empty
 		o += 2
 		{
 			s := []byte(x.ID)
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
 			x := &x.Members[0]
@@ -3532,7 +3891,7 @@ func (x *Joined) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byt
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
@@ -3542,7 +3901,7 @@ func (x *Joined) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byt
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(s)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
 				o += 4
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
@@ -3552,23 +3911,24 @@ func (x *Joined) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byt
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 5:
-		end := len(dst) + 670
-		if x == nil || len(x.Members) != 1 || h.Key != fastcodec.JoinGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 670
+		if x == nil || len(x.Members) != 1 || h.Key != fastcodec.JoinGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[670]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[670]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
 		if x.Skip != false {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 0xffffffff) // GenerationID
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0xffffffff) // GenerationID
 		o += 10
 		if x.Protocol == nil {
-			binary.BigEndian.PutUint16(v[o+0:o+2], 0) // ProtocolName is empty
+			binary.BigEndian.PutUint16(v[o+0:], 0) // ProtocolName is empty
 			o += 2
 		} else {
 			{
@@ -3576,25 +3936,25 @@ func (x *Joined) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byt
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
 		}
-		binary.BigEndian.PutUint16(v[o+0:o+2], 0) // Leader is empty
+		binary.BigEndian.PutUint16(v[o+0:], 0) // Leader is empty
 		o += 2
 		{
 			s := []byte(x.ID)
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
 			x := &x.Members[0]
@@ -3604,13 +3964,13 @@ func (x *Joined) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byt
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
 			if x.Instance == nil {
-				binary.BigEndian.PutUint16(v[o+0:o+2], 0xffff) // GroupInstanceID is null
+				binary.BigEndian.PutUint16(v[o+0:], 0xffff) // GroupInstanceID is null
 				o += 2
 			} else {
 				{
@@ -3618,7 +3978,7 @@ func (x *Joined) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byt
 					if len(s) > 126 {
 						break
 					}
-					binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+					binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 					o += 2
 					kwPut((*[126]byte)(v[o:]), s)
 					o += len(s)
@@ -3629,7 +3989,7 @@ func (x *Joined) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byt
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(s)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
 				o += 4
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
@@ -3639,21 +3999,22 @@ func (x *Joined) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byt
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 6:
-		end := len(dst) + 660
-		if x == nil || len(x.Members) != 1 || h.Key != fastcodec.JoinGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 660
+		if x == nil || len(x.Members) != 1 || h.Key != fastcodec.JoinGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[660]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[660]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		v[o+8] = 0 // no tagged fields in the header
 		o += 9
 		stored = o
 		if x.Skip != false {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 0xffffffff) // GenerationID
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0xffffffff) // GenerationID
 		o += 10
 		if x.Protocol == nil {
 			v[o+0] = 1 // ProtocolName is empty
@@ -3731,21 +4092,22 @@ func (x *Joined) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byt
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 7, 8:
-		end := len(dst) + 787
-		if x == nil || len(x.Members) != 1 || h.Key != fastcodec.JoinGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 787
+		if x == nil || len(x.Members) != 1 || h.Key != fastcodec.JoinGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[787]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[787]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		v[o+8] = 0 // no tagged fields in the header
 		o += 9
 		stored = o
 		if x.Skip != false {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 0xffffffff) // GenerationID
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0xffffffff) // GenerationID
 		o += 10
 		{
 			s := []byte(x.Type)
@@ -3833,18 +4195,19 @@ func (x *Joined) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byt
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 9:
-		end := len(dst) + 788
-		if x == nil || len(x.Members) != 1 || h.Key != fastcodec.JoinGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 788
+		if x == nil || len(x.Members) != 1 || h.Key != fastcodec.JoinGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[788]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v, o := (*[788]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		v[o+8] = 0 // no tagged fields in the header
 		o += 9
 		stored = o
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 0xffffffff) // GenerationID
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0xffffffff) // GenerationID
 		o += 10
 		{
 			s := []byte(x.Type)
@@ -4039,10 +4402,10 @@ func append_Fetching_Topics_v0(b []byte, all []Wanted[Position]) []byte {
 }
 
 func append_Fetching_v0(b []byte, x *Fetching) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if x.Replica != nil && (x.Replica.ID != -1) {
 		return nil
 	}
@@ -4066,10 +4429,10 @@ func append_Fetching_v0(b []byte, x *Fetching) []byte {
 }
 
 func append_Fetching_v3(b []byte, x *Fetching) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if x.Replica != nil && (x.Replica.ID != -1) {
 		return nil
 	}
@@ -4094,10 +4457,10 @@ func append_Fetching_v3(b []byte, x *Fetching) []byte {
 }
 
 func append_Fetching_v4(b []byte, x *Fetching) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if x.Replica != nil && (x.Replica.ID != -1) {
 		return nil
 	}
@@ -4157,10 +4520,10 @@ func append_Fetching_Topics_v5(b []byte, all []Wanted[Position]) []byte {
 }
 
 func append_Fetching_v5(b []byte, x *Fetching) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if x.Replica != nil && (x.Replica.ID != -1) {
 		return nil
 	}
@@ -4187,10 +4550,10 @@ func append_Fetching_v5(b []byte, x *Fetching) []byte {
 
 func append_Fetching_ForgottenTopicsData_v7(b []byte, all []*Wanted[int32]) []byte {
 	for _, x := range all {
-		var w []byte
 		if x == nil {
 			return nil
 		}
+		var w []byte
 		if !(len(x.Name) > 0) && x.ID != [16]byte{} {
 			return nil
 		}
@@ -4208,10 +4571,10 @@ func append_Fetching_ForgottenTopicsData_v7(b []byte, all []*Wanted[int32]) []by
 }
 
 func append_Fetching_v7(b []byte, x *Fetching) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if x.Replica != nil && (x.Replica.ID != -1) {
 		return nil
 	}
@@ -4275,10 +4638,10 @@ func append_Fetching_Topics_v9(b []byte, all []Wanted[Position]) []byte {
 }
 
 func append_Fetching_v9(b []byte, x *Fetching) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if x.Replica != nil && (x.Replica.ID != -1) {
 		return nil
 	}
@@ -4307,10 +4670,10 @@ func append_Fetching_v9(b []byte, x *Fetching) []byte {
 }
 
 func append_Fetching_v11(b []byte, x *Fetching) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if x.Replica != nil && (x.Replica.ID != -1) {
 		return nil
 	}
@@ -4379,10 +4742,10 @@ func append_Fetching_Topics_v12(b []byte, all []Wanted[Position]) []byte {
 
 func append_Fetching_ForgottenTopicsData_v12(b []byte, all []*Wanted[int32]) []byte {
 	for _, x := range all {
-		var w []byte
 		if x == nil {
 			return nil
 		}
+		var w []byte
 		if !(len(x.Name) > 0) && x.ID != [16]byte{} {
 			return nil
 		}
@@ -4401,10 +4764,10 @@ func append_Fetching_ForgottenTopicsData_v12(b []byte, all []*Wanted[int32]) []b
 }
 
 func append_Fetching_v12(b []byte, x *Fetching) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if x.Replica != nil && (x.Replica.ID != -1) {
 		return nil
 	}
@@ -4473,10 +4836,10 @@ func append_Fetching_Topics_v13(b []byte, all []Wanted[Position]) []byte {
 
 func append_Fetching_ForgottenTopicsData_v13(b []byte, all []*Wanted[int32]) []byte {
 	for _, x := range all {
-		var w []byte
 		if x == nil {
 			return nil
 		}
+		var w []byte
 		if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
 			return nil
 		}
@@ -4494,10 +4857,10 @@ func append_Fetching_ForgottenTopicsData_v13(b []byte, all []*Wanted[int32]) []b
 }
 
 func append_Fetching_v13(b []byte, x *Fetching) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if x.Replica != nil && (x.Replica.ID != -1) {
 		return nil
 	}
@@ -4544,10 +4907,10 @@ func append_Fetching_v13(b []byte, x *Fetching) []byte {
 }
 
 func append_Fetching_ReplicaState_v15(b []byte, x *Replica) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 13)
 	binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
 	binary.BigEndian.PutUint64(w[4:12], 0xffffffffffffffff) // ReplicaEpoch
@@ -4556,10 +4919,10 @@ func append_Fetching_ReplicaState_v15(b []byte, x *Replica) []byte {
 }
 
 func append_Fetching_v15(b []byte, x *Fetching) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 22)
 	binary.BigEndian.PutUint32(w[0:4], uint32(x.Wait))
 	binary.BigEndian.PutUint32(w[4:8], 0)           // MinBytes
@@ -4657,10 +5020,10 @@ func append_Fetching_Topics_v17(b []byte, all []Wanted[Position]) []byte {
 }
 
 func append_Fetching_v17(b []byte, x *Fetching) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 22)
 	binary.BigEndian.PutUint32(w[0:4], uint32(x.Wait))
 	binary.BigEndian.PutUint32(w[4:8], 0)           // MinBytes
@@ -4766,10 +5129,10 @@ func append_Fetching_Topics_v18(b []byte, all []Wanted[Position]) []byte {
 }
 
 func append_Fetching_v18(b []byte, x *Fetching) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 22)
 	binary.BigEndian.PutUint32(w[0:4], uint32(x.Wait))
 	binary.BigEndian.PutUint32(w[4:8], 0)           // MinBytes
@@ -4832,11 +5195,12 @@ func (*Fetching) MessageName() string { return "FetchRequest" }
 func (x *Fetching) AppendTo(dst []byte, version int16) ([]byte, error) {
 	switch version {
 	case 0, 1, 2:
-		end := len(dst) + 164
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 164
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[164]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[164]byte)(b[len(b):end:end]), 0
 		if x.Replica != nil && (x.Replica.ID != -1) {
 			break
 		}
@@ -4846,10 +5210,10 @@ func (x *Fetching) AppendTo(dst []byte, version int16) ([]byte, error) {
 		if len(x.Forgotten) > 0 {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Wait))
-		binary.BigEndian.PutUint32(v[o+8:o+12], 0)  // MinBytes
-		binary.BigEndian.PutUint32(v[o+12:o+16], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.Wait))
+		binary.BigEndian.PutUint32(v[o+8:], 0)  // MinBytes
+		binary.BigEndian.PutUint32(v[o+12:], 1) // one element
 		o += 16
 		{
 			x := &x.Topics[0]
@@ -4862,30 +5226,31 @@ func (x *Fetching) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
-				binary.BigEndian.PutUint32(v[o+12:o+16], 1048576) // PartitionMaxBytes
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint32(v[o+12:], 1048576) // PartitionMaxBytes
 				o += 16
 			}
 		}
 		b = b[:len(b)+o]
 		return b, nil
 	case 3:
-		end := len(dst) + 168
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 168
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[168]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[168]byte)(b[len(b):end:end]), 0
 		if x.Replica != nil && (x.Replica.ID != -1) {
 			break
 		}
@@ -4895,11 +5260,11 @@ func (x *Fetching) AppendTo(dst []byte, version int16) ([]byte, error) {
 		if len(x.Forgotten) > 0 {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Wait))
-		binary.BigEndian.PutUint32(v[o+8:o+12], 0)           // MinBytes
-		binary.BigEndian.PutUint32(v[o+12:o+16], 2147483647) // MaxBytes
-		binary.BigEndian.PutUint32(v[o+16:o+20], 1)          // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.Wait))
+		binary.BigEndian.PutUint32(v[o+8:], 0)           // MinBytes
+		binary.BigEndian.PutUint32(v[o+12:], 2147483647) // MaxBytes
+		binary.BigEndian.PutUint32(v[o+16:], 1)          // one element
 		o += 20
 		{
 			x := &x.Topics[0]
@@ -4912,30 +5277,31 @@ func (x *Fetching) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
-				binary.BigEndian.PutUint32(v[o+12:o+16], 1048576) // PartitionMaxBytes
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint32(v[o+12:], 1048576) // PartitionMaxBytes
 				o += 16
 			}
 		}
 		b = b[:len(b)+o]
 		return b, nil
 	case 4:
-		end := len(dst) + 169
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 169
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[169]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[169]byte)(b[len(b):end:end]), 0
 		if x.Replica != nil && (x.Replica.ID != -1) {
 			break
 		}
@@ -4945,12 +5311,12 @@ func (x *Fetching) AppendTo(dst []byte, version int16) ([]byte, error) {
 		if len(x.Forgotten) > 0 {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Wait))
-		binary.BigEndian.PutUint32(v[o+8:o+12], 0)           // MinBytes
-		binary.BigEndian.PutUint32(v[o+12:o+16], 2147483647) // MaxBytes
-		v[o+16] = 0                                          // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+17:o+21], 1)          // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.Wait))
+		binary.BigEndian.PutUint32(v[o+8:], 0)           // MinBytes
+		binary.BigEndian.PutUint32(v[o+12:], 2147483647) // MaxBytes
+		v[o+16] = 0                                      // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:], 1)          // one element
 		o += 21
 		{
 			x := &x.Topics[0]
@@ -4963,30 +5329,31 @@ func (x *Fetching) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
-				binary.BigEndian.PutUint32(v[o+12:o+16], 1048576) // PartitionMaxBytes
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint32(v[o+12:], 1048576) // PartitionMaxBytes
 				o += 16
 			}
 		}
 		b = b[:len(b)+o]
 		return b, nil
 	case 5, 6:
-		end := len(dst) + 177
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 177
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[177]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[177]byte)(b[len(b):end:end]), 0
 		if x.Replica != nil && (x.Replica.ID != -1) {
 			break
 		}
@@ -4996,12 +5363,12 @@ func (x *Fetching) AppendTo(dst []byte, version int16) ([]byte, error) {
 		if len(x.Forgotten) > 0 {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Wait))
-		binary.BigEndian.PutUint32(v[o+8:o+12], 0)           // MinBytes
-		binary.BigEndian.PutUint32(v[o+12:o+16], 2147483647) // MaxBytes
-		v[o+16] = 0                                          // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+17:o+21], 1)          // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.Wait))
+		binary.BigEndian.PutUint32(v[o+8:], 0)           // MinBytes
+		binary.BigEndian.PutUint32(v[o+12:], 2147483647) // MaxBytes
+		v[o+16] = 0                                      // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:], 1)          // one element
 		o += 21
 		{
 			x := &x.Topics[0]
@@ -5014,20 +5381,20 @@ func (x *Fetching) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
-				binary.BigEndian.PutUint64(v[o+12:o+20], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+20:o+24], 1048576)            // PartitionMaxBytes
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint64(v[o+12:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+20:], 1048576)            // PartitionMaxBytes
 				o += 24
 			}
 		}
@@ -5073,20 +5440,21 @@ func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
 	case 0, 1, 2:
-		end := len(dst) + 304
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 304
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[304]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 1<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[304]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 1<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -5101,10 +5469,10 @@ func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 		if len(x.Forgotten) > 0 {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Wait))
-		binary.BigEndian.PutUint32(v[o+8:o+12], 0)  // MinBytes
-		binary.BigEndian.PutUint32(v[o+12:o+16], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.Wait))
+		binary.BigEndian.PutUint32(v[o+8:], 0)  // MinBytes
+		binary.BigEndian.PutUint32(v[o+12:], 1) // one element
 		o += 16
 		{
 			x := &x.Topics[0]
@@ -5117,19 +5485,19 @@ func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
-				binary.BigEndian.PutUint32(v[o+12:o+16], 1048576) // PartitionMaxBytes
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint32(v[o+12:], 1048576) // PartitionMaxBytes
 				o += 16
 			}
 		}
@@ -5137,20 +5505,21 @@ func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 3:
-		end := len(dst) + 308
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 308
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[308]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 1<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[308]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 1<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -5165,11 +5534,11 @@ func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 		if len(x.Forgotten) > 0 {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Wait))
-		binary.BigEndian.PutUint32(v[o+8:o+12], 0)           // MinBytes
-		binary.BigEndian.PutUint32(v[o+12:o+16], 2147483647) // MaxBytes
-		binary.BigEndian.PutUint32(v[o+16:o+20], 1)          // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.Wait))
+		binary.BigEndian.PutUint32(v[o+8:], 0)           // MinBytes
+		binary.BigEndian.PutUint32(v[o+12:], 2147483647) // MaxBytes
+		binary.BigEndian.PutUint32(v[o+16:], 1)          // one element
 		o += 20
 		{
 			x := &x.Topics[0]
@@ -5182,19 +5551,19 @@ func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
-				binary.BigEndian.PutUint32(v[o+12:o+16], 1048576) // PartitionMaxBytes
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint32(v[o+12:], 1048576) // PartitionMaxBytes
 				o += 16
 			}
 		}
@@ -5202,20 +5571,21 @@ func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 4:
-		end := len(dst) + 309
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 309
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[309]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 1<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[309]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 1<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -5230,12 +5600,12 @@ func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 		if len(x.Forgotten) > 0 {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Wait))
-		binary.BigEndian.PutUint32(v[o+8:o+12], 0)           // MinBytes
-		binary.BigEndian.PutUint32(v[o+12:o+16], 2147483647) // MaxBytes
-		v[o+16] = 0                                          // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+17:o+21], 1)          // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.Wait))
+		binary.BigEndian.PutUint32(v[o+8:], 0)           // MinBytes
+		binary.BigEndian.PutUint32(v[o+12:], 2147483647) // MaxBytes
+		v[o+16] = 0                                      // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:], 1)          // one element
 		o += 21
 		{
 			x := &x.Topics[0]
@@ -5248,19 +5618,19 @@ func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
-				binary.BigEndian.PutUint32(v[o+12:o+16], 1048576) // PartitionMaxBytes
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint32(v[o+12:], 1048576) // PartitionMaxBytes
 				o += 16
 			}
 		}
@@ -5268,20 +5638,21 @@ func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 5, 6:
-		end := len(dst) + 317
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 317
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[317]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 1<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[317]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 1<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -5296,12 +5667,12 @@ func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 		if len(x.Forgotten) > 0 {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Wait))
-		binary.BigEndian.PutUint32(v[o+8:o+12], 0)           // MinBytes
-		binary.BigEndian.PutUint32(v[o+12:o+16], 2147483647) // MaxBytes
-		v[o+16] = 0                                          // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+17:o+21], 1)          // one element
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.Wait))
+		binary.BigEndian.PutUint32(v[o+8:], 0)           // MinBytes
+		binary.BigEndian.PutUint32(v[o+12:], 2147483647) // MaxBytes
+		v[o+16] = 0                                      // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:], 1)          // one element
 		o += 21
 		{
 			x := &x.Topics[0]
@@ -5314,20 +5685,20 @@ func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
-				binary.BigEndian.PutUint64(v[o+12:o+20], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+20:o+24], 1048576)            // PartitionMaxBytes
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint64(v[o+12:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+20:], 1048576)            // PartitionMaxBytes
 				o += 24
 			}
 		}
@@ -5472,10 +5843,10 @@ func fill_Fetching_ForgottenTopicsData(d *fetch.RequestForgottenTopicData, x *Wa
 }
 
 func append_Deleting_v0(b []byte, x *Deleting) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if len(x.Topics) > 0 {
 		return nil
 	}
@@ -5492,10 +5863,10 @@ func append_Deleting_v0(b []byte, x *Deleting) []byte {
 }
 
 func append_Deleting_v4(b []byte, x *Deleting) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if len(x.Topics) > 0 {
 		return nil
 	}
@@ -5515,6 +5886,30 @@ func append_Deleting_v4(b []byte, x *Deleting) []byte {
 func append_Deleting_Topics_v6(b []byte, all []Named) []byte {
 	for i := range all {
 		x := &all[i]
+		switch {
+		default: // a usual element
+			end := len(b) + 144
+			if uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[144]byte)(b[len(b):end:end]), 0
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint64(v[o+0:], uint64(x.ID.Hi))
+			binary.BigEndian.PutUint64(v[o+8:], uint64(x.ID.Lo))
+			v[o+16] = 0 // no tagged fields
+			o += 17
+			b = b[:len(b)+o]
+			continue
+		}
 		var w []byte
 		if b = kwString(b, x.Name, true); b == nil {
 			return nil
@@ -5528,10 +5923,10 @@ func append_Deleting_Topics_v6(b []byte, all []Named) []byte {
 }
 
 func append_Deleting_v6(b []byte, x *Deleting) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if len(x.Names) > len(x.Topics) {
 		return nil
 	}
@@ -5560,36 +5955,38 @@ func (*Deleting) MessageName() string { return "DeleteTopicsRequest" }
 func (x *Deleting) AppendTo(dst []byte, version int16) ([]byte, error) {
 	switch version {
 	case 0, 1, 2, 3:
-		end := len(dst) + 136
-		if x == nil || len(x.Names) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 136
+		if x == nil || len(x.Names) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[136]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[136]byte)(b[len(b):end:end]), 0
 		if len(x.Topics) > 0 {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
 			s := []byte(x.Names[0])
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 30000) // TimeoutMs
+		binary.BigEndian.PutUint32(v[o+0:], 30000) // TimeoutMs
 		o += 4
 		b = b[:len(b)+o]
 		return b, nil
 	case 4, 5:
-		end := len(dst) + 133
-		if x == nil || len(x.Names) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 133
+		if x == nil || len(x.Names) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[133]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[133]byte)(b[len(b):end:end]), 0
 		if len(x.Topics) > 0 {
 			break
 		}
@@ -5605,17 +6002,18 @@ func (x *Deleting) AppendTo(dst []byte, version int16) ([]byte, error) {
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 30000) // TimeoutMs
-		v[o+4] = 0                                    // no tagged fields
+		binary.BigEndian.PutUint32(v[o+0:], 30000) // TimeoutMs
+		v[o+4] = 0                                 // no tagged fields
 		o += 5
 		b = b[:len(b)+o]
 		return b, nil
 	case 6:
-		end := len(dst) + 150
-		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 150
+		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[150]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[150]byte)(b[len(b):end:end]), 0
 		if len(x.Names) > len(x.Topics) {
 			break
 		}
@@ -5634,13 +6032,13 @@ func (x *Deleting) AppendTo(dst []byte, version int16) ([]byte, error) {
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.ID.Hi))
-			binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.ID.Lo))
+			binary.BigEndian.PutUint64(v[o+0:], uint64(x.ID.Hi))
+			binary.BigEndian.PutUint64(v[o+8:], uint64(x.ID.Lo))
 			v[o+16] = 0 // no tagged fields
 			o += 17
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 30000) // TimeoutMs
-		v[o+4] = 0                                    // no tagged fields
+		binary.BigEndian.PutUint32(v[o+0:], 30000) // TimeoutMs
+		v[o+4] = 0                                 // no tagged fields
 		o += 5
 		b = b[:len(b)+o]
 		return b, nil
@@ -5666,20 +6064,21 @@ func (x *Deleting) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
 	case 0, 1, 2, 3:
-		end := len(dst) + 276
-		if x == nil || len(x.Names) != 1 || h.Key != fastcodec.DeleteTopics || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 276
+		if x == nil || len(x.Names) != 1 || h.Key != fastcodec.DeleteTopics || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[276]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 20<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[276]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 20<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -5688,38 +6087,39 @@ func (x *Deleting) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 		if len(x.Topics) > 0 {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
 			s := []byte(x.Names[0])
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 30000) // TimeoutMs
+		binary.BigEndian.PutUint32(v[o+0:], 30000) // TimeoutMs
 		o += 4
 		b = b[:len(b)+o]
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 4, 5:
-		end := len(dst) + 274
-		if x == nil || len(x.Names) != 1 || h.Key != fastcodec.DeleteTopics || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 274
+		if x == nil || len(x.Names) != 1 || h.Key != fastcodec.DeleteTopics || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[274]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 20<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[274]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 20<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -5742,27 +6142,28 @@ func (x *Deleting) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 30000) // TimeoutMs
-		v[o+4] = 0                                    // no tagged fields
+		binary.BigEndian.PutUint32(v[o+0:], 30000) // TimeoutMs
+		v[o+4] = 0                                 // no tagged fields
 		o += 5
 		b = b[:len(b)+o]
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 6:
-		end := len(dst) + 291
-		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.DeleteTopics || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 291
+		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.DeleteTopics || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[291]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 20<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[291]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 20<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -5788,13 +6189,13 @@ func (x *Deleting) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.ID.Hi))
-			binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.ID.Lo))
+			binary.BigEndian.PutUint64(v[o+0:], uint64(x.ID.Hi))
+			binary.BigEndian.PutUint64(v[o+8:], uint64(x.ID.Lo))
 			v[o+16] = 0 // no tagged fields
 			o += 17
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 30000) // TimeoutMs
-		v[o+4] = 0                                    // no tagged fields
+		binary.BigEndian.PutUint32(v[o+0:], 30000) // TimeoutMs
+		v[o+4] = 0                                 // no tagged fields
 		o += 5
 		b = b[:len(b)+o]
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
@@ -5867,6 +6268,29 @@ func fill_Deleting_Topics(d *deletetopics.RequestTopicData, x *Named, version in
 func append_Asking_Topics_v0(b []byte, all []Named) []byte {
 	for i := range all {
 		x := &all[i]
+		switch {
+		default: // a usual element
+			end := len(b) + 128
+			if uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[128]byte)(b[len(b):end:end]), 0
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			b = b[:len(b)+o]
+			continue
+		}
 		if !(len(x.Name) > 0) && !x.ID.IsZero() {
 			return nil
 		}
@@ -5878,10 +6302,10 @@ func append_Asking_Topics_v0(b []byte, all []Named) []byte {
 }
 
 func append_Asking_v0(b []byte, x *Asking) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if len(x.Topics) > 0 {
 		return nil
 	}
@@ -5899,10 +6323,10 @@ func append_Asking_v0(b []byte, x *Asking) []byte {
 }
 
 func append_Asking_v1(b []byte, x *Asking) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if len(x.Topics) > 0 {
 		return nil
 	}
@@ -5917,10 +6341,10 @@ func append_Asking_v1(b []byte, x *Asking) []byte {
 }
 
 func append_Asking_v4(b []byte, x *Asking) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 4)
 	binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Topics)-kwBit(x.Topics == nil)))
 	if len(x.Topics) > 0 {
@@ -5933,10 +6357,10 @@ func append_Asking_v4(b []byte, x *Asking) []byte {
 }
 
 func append_Asking_v8(b []byte, x *Asking) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b, w = kwExtend(b, 4)
 	binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Topics)-kwBit(x.Topics == nil)))
 	if len(x.Topics) > 0 {
@@ -5954,6 +6378,31 @@ func append_Asking_v8(b []byte, x *Asking) []byte {
 func append_Asking_Topics_v9(b []byte, all []Named) []byte {
 	for i := range all {
 		x := &all[i]
+		switch {
+		default: // a usual element
+			end := len(b) + 128
+			if uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[128]byte)(b[len(b):end:end]), 0
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+			b = b[:len(b)+o]
+			continue
+		}
 		if !(len(x.Name) > 0) && !x.ID.IsZero() {
 			return nil
 		}
@@ -5966,10 +6415,10 @@ func append_Asking_Topics_v9(b []byte, all []Named) []byte {
 }
 
 func append_Asking_v9(b []byte, x *Asking) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b = append(b, byte(len(x.Topics)-kwBit(x.Topics == nil)+1))
 	b = kwWiden(b, len(x.Topics))
 	if len(x.Topics) > 0 {
@@ -5988,6 +6437,31 @@ func append_Asking_v9(b []byte, x *Asking) []byte {
 func append_Asking_Topics_v10(b []byte, all []Named) []byte {
 	for i := range all {
 		x := &all[i]
+		switch {
+		default: // a usual element
+			end := len(b) + 144
+			if uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[144]byte)(b[len(b):end:end]), 0
+			binary.BigEndian.PutUint64(v[o+0:], uint64(x.ID.Hi))
+			binary.BigEndian.PutUint64(v[o+8:], uint64(x.ID.Lo))
+			o += 16
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+			b = b[:len(b)+o]
+			continue
+		}
 		var w []byte
 		b, w = kwExtend(b, 16)
 		binary.BigEndian.PutUint64(w[0:8], uint64(x.ID.Hi))
@@ -6001,10 +6475,10 @@ func append_Asking_Topics_v10(b []byte, all []Named) []byte {
 }
 
 func append_Asking_v10(b []byte, x *Asking) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b = append(b, byte(len(x.Topics)-kwBit(x.Topics == nil)+1))
 	b = kwWiden(b, len(x.Topics))
 	if len(x.Topics) > 0 {
@@ -6021,10 +6495,10 @@ func append_Asking_v10(b []byte, x *Asking) []byte {
 }
 
 func append_Asking_v11(b []byte, x *Asking) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	b = append(b, byte(len(x.Topics)-kwBit(x.Topics == nil)+1))
 	b = kwWiden(b, len(x.Topics))
 	if len(x.Topics) > 0 {
@@ -6051,18 +6525,19 @@ func (*Asking) MessageName() string { return "MetadataRequest" }
 func (x *Asking) AppendTo(dst []byte, version int16) ([]byte, error) {
 	switch version {
 	case 0:
-		end := len(dst) + 132
-		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 132
+		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[132]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[132]byte)(b[len(b):end:end]), 0
 		if len(x.Topics) > 0 {
 			break
 		}
 		if x.Topics != nil && len(x.Topics) == 0 {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
 			x := &x.Topics[0]
@@ -6075,7 +6550,7 @@ func (x *Asking) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
@@ -6084,15 +6559,16 @@ func (x *Asking) AppendTo(dst []byte, version int16) ([]byte, error) {
 		b = b[:len(b)+o]
 		return b, nil
 	case 1, 2, 3:
-		end := len(dst) + 132
-		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 132
+		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[132]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[132]byte)(b[len(b):end:end]), 0
 		if len(x.Topics) > 0 {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
 			x := &x.Topics[0]
@@ -6105,7 +6581,7 @@ func (x *Asking) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
@@ -6114,12 +6590,13 @@ func (x *Asking) AppendTo(dst []byte, version int16) ([]byte, error) {
 		b = b[:len(b)+o]
 		return b, nil
 	case 4, 5, 6, 7:
-		end := len(dst) + 133
-		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 133
+		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[133]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		v, o := (*[133]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
 			x := &x.Topics[0]
@@ -6132,7 +6609,7 @@ func (x *Asking) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
@@ -6143,12 +6620,13 @@ func (x *Asking) AppendTo(dst []byte, version int16) ([]byte, error) {
 		b = b[:len(b)+o]
 		return b, nil
 	case 8:
-		end := len(dst) + 135
-		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 135
+		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[135]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		v, o := (*[135]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
 			x := &x.Topics[0]
@@ -6161,7 +6639,7 @@ func (x *Asking) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
@@ -6174,11 +6652,12 @@ func (x *Asking) AppendTo(dst []byte, version int16) ([]byte, error) {
 		b = b[:len(b)+o]
 		return b, nil
 	case 9:
-		end := len(dst) + 133
-		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 133
+		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[133]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[133]byte)(b[len(b):end:end]), 0
 		v[o+0] = 2 // one element
 		o += 1
 		{
@@ -6208,18 +6687,19 @@ func (x *Asking) AppendTo(dst []byte, version int16) ([]byte, error) {
 		b = b[:len(b)+o]
 		return b, nil
 	case 10:
-		end := len(dst) + 149
-		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 149
+		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[149]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[149]byte)(b[len(b):end:end]), 0
 		v[o+0] = 2 // one element
 		o += 1
 		{
 			x := &x.Topics[0]
 			_ = x
-			binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.ID.Hi))
-			binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.ID.Lo))
+			binary.BigEndian.PutUint64(v[o+0:], uint64(x.ID.Hi))
+			binary.BigEndian.PutUint64(v[o+8:], uint64(x.ID.Lo))
 			o += 16
 			{
 				s := x.Name
@@ -6242,18 +6722,19 @@ func (x *Asking) AppendTo(dst []byte, version int16) ([]byte, error) {
 		b = b[:len(b)+o]
 		return b, nil
 	case 11, 12, 13:
-		end := len(dst) + 148
-		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 148
+		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[148]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[148]byte)(b[len(b):end:end]), 0
 		v[o+0] = 2 // one element
 		o += 1
 		{
 			x := &x.Topics[0]
 			_ = x
-			binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.ID.Hi))
-			binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.ID.Lo))
+			binary.BigEndian.PutUint64(v[o+0:], uint64(x.ID.Hi))
+			binary.BigEndian.PutUint64(v[o+8:], uint64(x.ID.Lo))
 			o += 16
 			{
 				s := x.Name
@@ -6304,20 +6785,21 @@ func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
 	case 0:
-		end := len(dst) + 272
-		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 272
+		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[272]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 3<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[272]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 3<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -6329,7 +6811,7 @@ func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		if x.Topics != nil && len(x.Topics) == 0 {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
 			x := &x.Topics[0]
@@ -6342,7 +6824,7 @@ func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
@@ -6352,20 +6834,21 @@ func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 1, 2, 3:
-		end := len(dst) + 272
-		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 272
+		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[272]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 3<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[272]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 3<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -6374,7 +6857,7 @@ func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		if len(x.Topics) > 0 {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
 			x := &x.Topics[0]
@@ -6387,7 +6870,7 @@ func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
@@ -6397,26 +6880,27 @@ func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 4, 5, 6, 7:
-		end := len(dst) + 273
-		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 273
+		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[273]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 3<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[273]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 3<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
 		stored = o
-		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
 			x := &x.Topics[0]
@@ -6429,7 +6913,7 @@ func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
@@ -6441,26 +6925,27 @@ func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 8:
-		end := len(dst) + 275
-		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 275
+		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[275]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 3<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[275]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 3<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
 		stored = o
-		binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
 			x := &x.Topics[0]
@@ -6473,7 +6958,7 @@ func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
@@ -6487,20 +6972,21 @@ func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 9:
-		end := len(dst) + 274
-		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 274
+		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[274]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 3<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[274]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 3<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -6538,20 +7024,21 @@ func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 10:
-		end := len(dst) + 290
-		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 290
+		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[290]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 3<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[290]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 3<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -6564,8 +7051,8 @@ func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		{
 			x := &x.Topics[0]
 			_ = x
-			binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.ID.Hi))
-			binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.ID.Lo))
+			binary.BigEndian.PutUint64(v[o+0:], uint64(x.ID.Hi))
+			binary.BigEndian.PutUint64(v[o+8:], uint64(x.ID.Lo))
 			o += 16
 			{
 				s := x.Name
@@ -6589,20 +7076,21 @@ func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 11, 12, 13:
-		end := len(dst) + 289
-		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 289
+		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[289]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 3<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[289]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 3<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -6615,8 +7103,8 @@ func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		{
 			x := &x.Topics[0]
 			_ = x
-			binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.ID.Hi))
-			binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.ID.Lo))
+			binary.BigEndian.PutUint64(v[o+0:], uint64(x.ID.Hi))
+			binary.BigEndian.PutUint64(v[o+8:], uint64(x.ID.Lo))
 			o += 16
 			{
 				s := x.Name
@@ -6751,10 +7239,10 @@ func append_Producing_Topics_v0(b []byte, all []Wanted[Batch]) []byte {
 }
 
 func append_Producing_v0(b []byte, x *Producing) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if x.Transaction != nil {
 		return nil
 	}
@@ -6771,10 +7259,10 @@ func append_Producing_v0(b []byte, x *Producing) []byte {
 }
 
 func append_Producing_v3(b []byte, x *Producing) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if x.Transaction == nil {
 		b, w = kwExtend(b, 2)
 		binary.BigEndian.PutUint16(w[0:2], 0xffff) // TransactionalID is null
@@ -6838,10 +7326,10 @@ func append_Producing_Topics_v9(b []byte, all []Wanted[Batch]) []byte {
 }
 
 func append_Producing_v9(b []byte, x *Producing) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if x.Transaction == nil {
 		b = append(b, 0) // TransactionalID is null
 	} else {
@@ -6885,10 +7373,10 @@ func append_Producing_Topics_v13(b []byte, all []Wanted[Batch]) []byte {
 }
 
 func append_Producing_v13(b []byte, x *Producing) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if x.Transaction == nil {
 		b = append(b, 0) // TransactionalID is null
 	} else {
@@ -6922,17 +7410,18 @@ func (*Producing) MessageName() string { return "ProduceRequest" }
 func (x *Producing) AppendTo(dst []byte, version int16) ([]byte, error) {
 	switch version {
 	case 0, 1, 2:
-		end := len(dst) + 150
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 150
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[150]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[150]byte)(b[len(b):end:end]), 0
 		if x.Transaction != nil {
 			break
 		}
-		binary.BigEndian.PutUint16(v[o+0:o+2], uint16(x.Acks))
-		binary.BigEndian.PutUint32(v[o+2:o+6], uint32(x.Timeout))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 1) // one element
+		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+2:], uint32(x.Timeout))
+		binary.BigEndian.PutUint32(v[o+6:], 1) // one element
 		o += 10
 		{
 			x := &x.Topics[0]
@@ -6945,17 +7434,17 @@ func (x *Producing) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				o += 4
 				if len(x.Records) > 16382 {
 					break
@@ -6963,7 +7452,7 @@ func (x *Producing) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if x.Records == nil {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
 				o += 4
 				b = b[:len(b)+o]
 				b = append(b, x.Records...)
@@ -6971,13 +7460,14 @@ func (x *Producing) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		return b, nil
 	case 3, 4, 5, 6, 7, 8:
-		end := len(dst) + 280
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 280
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[280]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[280]byte)(b[len(b):end:end]), 0
 		if x.Transaction == nil {
-			binary.BigEndian.PutUint16(v[o+0:o+2], 0xffff) // TransactionalID is null
+			binary.BigEndian.PutUint16(v[o+0:], 0xffff) // TransactionalID is null
 			o += 2
 		} else {
 			{
@@ -6985,15 +7475,15 @@ func (x *Producing) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
 		}
-		binary.BigEndian.PutUint16(v[o+0:o+2], uint16(x.Acks))
-		binary.BigEndian.PutUint32(v[o+2:o+6], uint32(x.Timeout))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 1) // one element
+		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+2:], uint32(x.Timeout))
+		binary.BigEndian.PutUint32(v[o+6:], 1) // one element
 		o += 10
 		{
 			x := &x.Topics[0]
@@ -7006,17 +7496,17 @@ func (x *Producing) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				o += 4
 				if len(x.Records) > 16382 {
 					break
@@ -7024,7 +7514,7 @@ func (x *Producing) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if x.Records == nil {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
 				o += 4
 				b = b[:len(b)+o]
 				b = append(b, x.Records...)
@@ -7032,11 +7522,12 @@ func (x *Producing) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		return b, nil
 	case 9, 10, 11, 12:
-		end := len(dst) + 269
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 269
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[269]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[269]byte)(b[len(b):end:end]), 0
 		if x.Transaction == nil {
 			v[o+0] = 0 // TransactionalID is null
 			o += 1
@@ -7052,8 +7543,8 @@ func (x *Producing) AppendTo(dst []byte, version int16) ([]byte, error) {
 				o += len(s)
 			}
 		}
-		binary.BigEndian.PutUint16(v[o+0:o+2], uint16(x.Acks))
-		binary.BigEndian.PutUint32(v[o+2:o+6], uint32(x.Timeout))
+		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+2:], uint32(x.Timeout))
 		v[o+6] = 2 // one element
 		o += 7
 		{
@@ -7077,7 +7568,7 @@ func (x *Producing) AppendTo(dst []byte, version int16) ([]byte, error) {
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				o += 4
 				if len(x.Records) > 16382 {
 					break
@@ -7095,11 +7586,12 @@ func (x *Producing) AppendTo(dst []byte, version int16) ([]byte, error) {
 		b = append(b, 0) // no tagged fields
 		return b, nil
 	case 13:
-		end := len(dst) + 158
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 158
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[158]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[158]byte)(b[len(b):end:end]), 0
 		if x.Transaction == nil {
 			v[o+0] = 0 // TransactionalID is null
 			o += 1
@@ -7115,8 +7607,8 @@ func (x *Producing) AppendTo(dst []byte, version int16) ([]byte, error) {
 				o += len(s)
 			}
 		}
-		binary.BigEndian.PutUint16(v[o+0:o+2], uint16(x.Acks))
-		binary.BigEndian.PutUint32(v[o+2:o+6], uint32(x.Timeout))
+		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+2:], uint32(x.Timeout))
 		v[o+6] = 2 // one element
 		o += 7
 		{
@@ -7125,13 +7617,13 @@ func (x *Producing) AppendTo(dst []byte, version int16) ([]byte, error) {
 			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
 				break
 			}
-			*(*[16]byte)(v[o+0 : o+16]) = x.ID
+			*(*[16]byte)(v[o+0:]) = x.ID
 			v[o+16] = 2 // one element
 			o += 17
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				o += 4
 				if len(x.Records) > 16382 {
 					break
@@ -7172,20 +7664,21 @@ func (x *Producing) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]b
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
 	case 0, 1, 2:
-		end := len(dst) + 290
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 290
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[290]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 0<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[290]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 0<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -7194,9 +7687,9 @@ func (x *Producing) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]b
 		if x.Transaction != nil {
 			break
 		}
-		binary.BigEndian.PutUint16(v[o+0:o+2], uint16(x.Acks))
-		binary.BigEndian.PutUint32(v[o+2:o+6], uint32(x.Timeout))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 1) // one element
+		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+2:], uint32(x.Timeout))
+		binary.BigEndian.PutUint32(v[o+6:], 1) // one element
 		o += 10
 		{
 			x := &x.Topics[0]
@@ -7209,17 +7702,17 @@ func (x *Producing) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]b
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				o += 4
 				if len(x.Records) > 16382 {
 					break
@@ -7227,7 +7720,7 @@ func (x *Producing) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]b
 				if x.Records == nil {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
 				o += 4
 				b = b[:len(b)+o]
 				b = append(b, x.Records...)
@@ -7236,27 +7729,28 @@ func (x *Producing) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]b
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 3, 4, 5, 6, 7, 8:
-		end := len(dst) + 420
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 420
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[420]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 0<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[420]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 0<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
 		stored = o
 		if x.Transaction == nil {
-			binary.BigEndian.PutUint16(v[o+0:o+2], 0xffff) // TransactionalID is null
+			binary.BigEndian.PutUint16(v[o+0:], 0xffff) // TransactionalID is null
 			o += 2
 		} else {
 			{
@@ -7264,15 +7758,15 @@ func (x *Producing) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]b
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
 		}
-		binary.BigEndian.PutUint16(v[o+0:o+2], uint16(x.Acks))
-		binary.BigEndian.PutUint32(v[o+2:o+6], uint32(x.Timeout))
-		binary.BigEndian.PutUint32(v[o+6:o+10], 1) // one element
+		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+2:], uint32(x.Timeout))
+		binary.BigEndian.PutUint32(v[o+6:], 1) // one element
 		o += 10
 		{
 			x := &x.Topics[0]
@@ -7285,17 +7779,17 @@ func (x *Producing) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]b
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:o+4], 1) // one element
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				o += 4
 				if len(x.Records) > 16382 {
 					break
@@ -7303,7 +7797,7 @@ func (x *Producing) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]b
 				if x.Records == nil {
 					break
 				}
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(len(x.Records)))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
 				o += 4
 				b = b[:len(b)+o]
 				b = append(b, x.Records...)
@@ -7312,20 +7806,21 @@ func (x *Producing) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]b
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 9, 10, 11, 12:
-		end := len(dst) + 410
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 410
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[410]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 0<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[410]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 0<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -7348,8 +7843,8 @@ func (x *Producing) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]b
 				o += len(s)
 			}
 		}
-		binary.BigEndian.PutUint16(v[o+0:o+2], uint16(x.Acks))
-		binary.BigEndian.PutUint32(v[o+2:o+6], uint32(x.Timeout))
+		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+2:], uint32(x.Timeout))
 		v[o+6] = 2 // one element
 		o += 7
 		{
@@ -7373,7 +7868,7 @@ func (x *Producing) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]b
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				o += 4
 				if len(x.Records) > 16382 {
 					break
@@ -7392,20 +7887,21 @@ func (x *Producing) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]b
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 13:
-		end := len(dst) + 299
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 299
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[299]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 0<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[299]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 0<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -7428,8 +7924,8 @@ func (x *Producing) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]b
 				o += len(s)
 			}
 		}
-		binary.BigEndian.PutUint16(v[o+0:o+2], uint16(x.Acks))
-		binary.BigEndian.PutUint32(v[o+2:o+6], uint32(x.Timeout))
+		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+2:], uint32(x.Timeout))
 		v[o+6] = 2 // one element
 		o += 7
 		{
@@ -7438,13 +7934,13 @@ func (x *Producing) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]b
 			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
 				break
 			}
-			*(*[16]byte)(v[o+0 : o+16]) = x.ID
+			*(*[16]byte)(v[o+0:]) = x.ID
 			v[o+16] = 2 // one element
 			o += 17
 			{
 				x := &x.Partitions[0]
 				_ = x
-				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				o += 4
 				if len(x.Records) > 16382 {
 					break
@@ -7546,10 +8042,10 @@ func fill_Producing_Topics_Partitions(d *produce.RequestPartitionData, x *Batch,
 }
 
 func append_Beating_v0(b []byte, x *Beating) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if x.Instance != nil {
 		return nil
 	}
@@ -7565,10 +8061,10 @@ func append_Beating_v0(b []byte, x *Beating) []byte {
 }
 
 func append_Beating_v3(b []byte, x *Beating) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if b = kwString(b, []byte(x.Group), false); b == nil {
 		return nil
 	}
@@ -7589,10 +8085,10 @@ func append_Beating_v3(b []byte, x *Beating) []byte {
 }
 
 func append_Beating_v4(b []byte, x *Beating) []byte {
-	var w []byte
 	if x == nil {
 		return nil
 	}
+	var w []byte
 	if b = kwString(b, []byte(x.Group), true); b == nil {
 		return nil
 	}
@@ -7624,11 +8120,12 @@ func (*Beating) MessageName() string { return "HeartbeatRequest" }
 func (x *Beating) AppendTo(dst []byte, version int16) ([]byte, error) {
 	switch version {
 	case 0, 1, 2:
-		end := len(dst) + 260
-		if x == nil || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 260
+		if x == nil || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[260]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[260]byte)(b[len(b):end:end]), 0
 		if x.Instance != nil {
 			break
 		}
@@ -7637,19 +8134,19 @@ func (x *Beating) AppendTo(dst []byte, version int16) ([]byte, error) {
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Generation))
+		binary.BigEndian.PutUint32(v[o+0:], uint32(x.Generation))
 		o += 4
 		{
 			s := x.Member
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -7657,35 +8154,36 @@ func (x *Beating) AppendTo(dst []byte, version int16) ([]byte, error) {
 		b = b[:len(b)+o]
 		return b, nil
 	case 3:
-		end := len(dst) + 390
-		if x == nil || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 390
+		if x == nil || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[390]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[390]byte)(b[len(b):end:end]), 0
 		{
 			s := []byte(x.Group)
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Generation))
+		binary.BigEndian.PutUint32(v[o+0:], uint32(x.Generation))
 		o += 4
 		{
 			s := x.Member
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
 		if x.Instance == nil {
-			binary.BigEndian.PutUint16(v[o+0:o+2], 0xffff) // GroupInstanceID is null
+			binary.BigEndian.PutUint16(v[o+0:], 0xffff) // GroupInstanceID is null
 			o += 2
 		} else {
 			{
@@ -7693,7 +8191,7 @@ func (x *Beating) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
@@ -7702,11 +8200,12 @@ func (x *Beating) AppendTo(dst []byte, version int16) ([]byte, error) {
 		b = b[:len(b)+o]
 		return b, nil
 	case 4:
-		end := len(dst) + 387
-		if x == nil || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 387
+		if x == nil || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[387]byte)(dst[len(dst):end:end]), 0
+		v, o := (*[387]byte)(b[len(b):end:end]), 0
 		{
 			s := []byte(x.Group)
 			if len(s) > 126 {
@@ -7717,7 +8216,7 @@ func (x *Beating) AppendTo(dst []byte, version int16) ([]byte, error) {
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Generation))
+		binary.BigEndian.PutUint32(v[o+0:], uint32(x.Generation))
 		o += 4
 		{
 			s := x.Member
@@ -7770,20 +8269,21 @@ func (x *Beating) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byt
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
 	case 0, 1, 2:
-		end := len(dst) + 400
-		if x == nil || h.Key != fastcodec.Heartbeat || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 400
+		if x == nil || h.Key != fastcodec.Heartbeat || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[400]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 12<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[400]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 12<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -7797,19 +8297,19 @@ func (x *Beating) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byt
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Generation))
+		binary.BigEndian.PutUint32(v[o+0:], uint32(x.Generation))
 		o += 4
 		{
 			s := x.Member
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -7818,20 +8318,21 @@ func (x *Beating) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byt
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 3:
-		end := len(dst) + 530
-		if x == nil || h.Key != fastcodec.Heartbeat || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 530
+		if x == nil || h.Key != fastcodec.Heartbeat || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[530]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 12<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[530]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 12<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -7842,25 +8343,25 @@ func (x *Beating) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byt
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Generation))
+		binary.BigEndian.PutUint32(v[o+0:], uint32(x.Generation))
 		o += 4
 		{
 			s := x.Member
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
 		if x.Instance == nil {
-			binary.BigEndian.PutUint16(v[o+0:o+2], 0xffff) // GroupInstanceID is null
+			binary.BigEndian.PutUint16(v[o+0:], 0xffff) // GroupInstanceID is null
 			o += 2
 		} else {
 			{
@@ -7868,7 +8369,7 @@ func (x *Beating) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byt
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)))
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
@@ -7878,20 +8379,21 @@ func (x *Beating) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byt
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case 4:
-		end := len(dst) + 528
-		if x == nil || h.Key != fastcodec.Heartbeat || kwTagged(h) || uint(end) > uint(cap(dst)) {
+		b := dst
+		end := len(b) + 528
+		if x == nil || h.Key != fastcodec.Heartbeat || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		b, v, o := dst, (*[528]byte)(dst[len(dst):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:o+8], 12<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		v, o := (*[528]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], 12<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
 		{
 			s := h.ClientID
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
 			o += 2
 			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
@@ -7909,7 +8411,7 @@ func (x *Beating) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byt
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Generation))
+		binary.BigEndian.PutUint32(v[o+0:], uint32(x.Generation))
 		o += 4
 		{
 			s := x.Member
