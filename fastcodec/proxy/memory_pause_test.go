@@ -161,7 +161,7 @@ func TestDeadBrokerGivesWayLateAndIsNamed(t *testing.T) {
 	}
 }
 
-// All limits and sizes are defaults. The consumer is behind, and its broker is healthy.
+// All limits and sizes are defaults. The consumer has a large backlog, and its broker is healthy.
 func TestFetchFitsBesideAPausedBroker(t *testing.T) {
 	testenv.NeedMemory(t)
 	synctest.Test(t, func(t *testing.T) {
