@@ -1,7 +1,7 @@
 # Short names for what takes more than one command.
 
 # What the records builder writes, to a real broker; then real clients through the proxy
-# to a real cluster of three nodes, also with TLS. Needs a JDK 17, Maven, HAProxy, Linux, and Python 3
+# to a real cluster of three nodes, also with TLS. Needs a JDK 17, Maven, HAProxy, kcat, Linux, and Python 3
 # for the last two clients. CLIENTS chooses: make interop CLIENTS=tools,java,franz,sarama
 # SKIP leaves out parts: make interop SKIP=volume
 CLIENTS ?= tools,java,franz,sarama,python,librdkafka

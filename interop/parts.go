@@ -19,6 +19,7 @@ type part struct {
 
 // parts run in this order. README.md says what each checks.
 var parts = []part{
+	{"tutorial", 0, (*interop).tutorial},
 	{"mockbroker", 0, (*interop).mockBroker},
 	{"quorumserver", 0, (*interop).quorumServer},
 	{"connections", 0, (*interop).connections},
