@@ -2,7 +2,7 @@
 #
 #   docker build --platform linux/amd64 -t kafkawire -f deploy/Dockerfile .
 
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download

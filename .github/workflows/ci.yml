@@ -19,11 +19,11 @@ jobs:
           fetch-depth: 0 # the stage lint needs the history
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
       - uses: actions/setup-java@v5
         with:
           distribution: temurin
-          java-version: "17"
+          java-version: "25"
       - run: .ci/run
         env:
           CI_SKIP: fuzz # which has its own job
@@ -36,7 +36,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
       - run: .ci/run fuzz
       - name: Keep failing inputs
         if: failure()
@@ -52,6 +52,6 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
       - run: go run ./cmd/kafkawire
       - run: go test ./...
