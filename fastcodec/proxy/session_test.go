@@ -41,17 +41,9 @@ type turn struct {
 func client(parts ...[]byte) turn { return turn{false, join(parts...)} }
 func broker(parts ...[]byte) turn { return turn{true, join(parts...)} }
 
-var addressProxies = map[bool]*Proxy{}
-
-// addressProxy returns a Proxy that edits only addresses. Tests share it, since New takes some time.
+// addressProxy returns a Proxy that edits only addresses.
 func addressProxy(t *testing.T, sasl bool) *Proxy {
-	if isStrict(t) {
-		return newProxy(t, Options{Edits: hideAddresses, SASL: sasl})
-	}
-	if addressProxies[sasl] == nil {
-		addressProxies[sasl] = newProxy(t, Options{Edits: hideAddresses, SASL: sasl})
-	}
-	return addressProxies[sasl]
+	return newProxy(t, Options{Edits: hideAddresses, SASL: sasl})
 }
 
 func (x *script) run(t *testing.T) {
