@@ -199,7 +199,7 @@ func (r *recoveryRun) await(ctx context.Context, exempt []string, topic string, 
 	})
 }
 
-// mayNotRecover has the group that Hide keeps from rejoining, as docs/edits.md says. It finds the hidden topic
+// mayNotRecover has the group that Hide keeps from rejoining, as docs/edits.md and docs/clients.md say. It finds the hidden topic
 // only after metadata.max.age.ms. And if a Metadata error interrupts the start of its rebalance, Java leaves its
 // partitions "pending for revocation", and fetches them no more.
 var mayNotRecover = []string{"Hide-java-classic"}

@@ -244,7 +244,7 @@ var onClusterOnly = map[string][]string{
 	"cluster-CLUSTER_ACTION": {"Fetch", "OffsetForLeaderEpoch"},
 }
 
-// isStricter reports whether a verdict is one of the refusals that docs/access.md lists.
+// isStricter reports whether a verdict is one of the refusals that the comment of proxy.Permit lists.
 func isStricter(r verdicts.Request, user, got string) bool {
 	onTopics := r.Case == "regular expression" || r.Case == "missing internal topic" || user == "groups" && strings.HasSuffix(r.API, "GroupDescribe") ||
 		slices.Contains(onClusterOnly[user], r.API)

@@ -26,10 +26,34 @@ import (
 //
 // Return false for whatever you don't recognize. No operation implies another: allow DESCRIBE
 // wherever you allow READ or WRITE. No right on the cluster replaces one on a topic. The [manual]
-// lists the rights that clients need, and where Permit is stricter than Kafka.
+// lists the rights that clients need, and [layout.Message.Actions] yields them for a request.
 //
 // All connections call allow at once. Allowed frames cost no allocation, unless they could create a
 // topic. Permit then asks the broker, and later Handlers see its questions as the client's requests.
+//
+// A refusal names a topic only as the request did, by name or by id. Refused share partitions get leader -1.
+//
+// # Where Permit is stricter than Kafka
+//
+// Tests compare Permit with 1,991 recorded authorization results of Kafka 4.4, and with a broker's ACLs.
+// Permit asks for more in these cases:
+//
+//   - Creating or deleting topics, OffsetForLeaderEpoch and a follower's Fetch need the right on each topic.
+//     In Kafka, a right on the cluster overrides a denial of the topic.
+//   - A regular expression in a consumer or streams heartbeat needs CLUSTER_ACTION, because the broker would
+//     also assign partitions that the member can't read. Allow it only where Action.Key is that heartbeat.
+//   - A streams heartbeat needs CREATE on the group's internal topics even if they exist, because any
+//     heartbeat can create them.
+//   - Metadata that would create a topic needs CREATE even if the brokers create no topics, because
+//     the proxy doesn't know that setting.
+//   - DeleteTopics needs DESCRIBE also for a topic id, and DELETE also for a missing topic. Kafka deletes
+//     by id without DESCRIBE, and says that a missing topic doesn't exist.
+//   - Describing a consumer, share or streams group, or a topology, needs DESCRIBE on every topic in the
+//     message, because Permit checks all its names.
+//   - Produce with a transactional id always needs WRITE on that id, because Permit doesn't read the batches.
+//   - A Fetch of __cluster_metadata needs CLUSTER_ACTION, as controllers require. So does changing a log
+//     level at a controller's port, which also needs ALTER_CONFIGS.
+//   - DescribeCluster needs ALTER on the cluster if it asks for controllers, as they require.
 //
 // [manual]: https://github.com/kafkawire/kafkawire/blob/main/docs/access.md
 func Permit(allow func(*Session, layout.Action) bool) *Handler {

@@ -54,7 +54,7 @@ func TestCoordinatorFromTheOtherListener(t *testing.T) {
 	})
 }
 
-// Node 2 has got the old address of node 1, and node 3 still tells the old addresses. docs/proxy.md
+// Node 2 has got the old address of node 1, and node 3 still tells the old addresses. docs/limits.md
 // describes the result.
 func TestStaleBrokerDisconnectsOnlyTheClientsOfAReusedAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
