@@ -169,6 +169,12 @@ func matchesNothing(key fastcodec.APIKey, version int16, field *schema.Field, v 
 	return field.Selects || !isChange(key) && field.Usual != `[]` && namesSubject(field, version)
 }
 
+// isQuotedNull reports whether v is the string "null" in a filter by an ACL's principal or host, which
+// can't have that name. A topic or group can.
+func isQuotedNull(field *schema.Field, v jsonline.Value) bool {
+	return field.Selects && !field.Array && field.Entities == nil && string(v) == `"null"`
+}
+
 // changesNothing reports whether v leaves the only list of a change empty. o is the whole request.
 func changesNothing(key fastcodec.APIKey, version int16, field *schema.Field, v jsonline.Value, o object) bool {
 	switch key {

@@ -85,6 +85,23 @@ func TestTemplateChoosesNoTarget(t *testing.T) {
 	}
 }
 
+// A user replaces what is between the quotes, and "null" can be a topic's name.
+func TestHintsSayThatNullHasNoQuotes(t *testing.T) {
+	hints, count := regexp.MustCompile(`<fill in[^>]*null[^>]*>`), 0
+	for key := range fastcodec.APIKeys() {
+		template, _ := Template(key, fastcodec.NoVersion)
+		for _, hint := range hints.FindAllString(string(template), -1) {
+			count++
+			if !strings.Contains(hint, "null without quotes") {
+				t.Errorf("%v: %s", key, hint)
+			}
+		}
+	}
+	if count == 0 {
+		t.Error("no hint offers null")
+	}
+}
+
 func TestPlaceholderSurvivesEscaping(t *testing.T) {
 	template, _ := Template(fastcodec.DeleteGroups, fastcodec.NoVersion)
 	escaped, _ := json.Marshal(json.RawMessage(template))
