@@ -66,6 +66,7 @@ func TestTemplateChoosesNoTarget(t *testing.T) {
 		fastcodec.DeleteACLs:              "resourceTypeFilter resourceNameFilter patternTypeFilter principalFilter hostFilter operation permissionType",
 		fastcodec.DeleteGroups:            "groupsNames",
 		fastcodec.DeleteRecords:           "name partitionIndex offset",
+		fastcodec.DescribeClientQuotas:    "entityType match", // a broker refuses the match type 0 without a name
 		fastcodec.DescribeConfigs:         "resourceType resourceName",
 		fastcodec.EndTxn:                  "transactionalId producerId producerEpoch committed",
 		fastcodec.IncrementalAlterConfigs: "resourceType resourceName name value",
