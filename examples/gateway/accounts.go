@@ -9,7 +9,8 @@ import (
 // accounts has a meter for each user who is connected, or hasn't yet paid for all bytes. It leaves
 // Session.Value to other Handlers, since all in a chain share it.
 type accounts struct {
-	rate int
+	running context.Context
+	rate    int
 
 	mu          sync.Mutex
 	byUser      map[string]*account
@@ -30,8 +31,8 @@ type connectionID struct {
 	user string
 }
 
-func newAccounts(rate int) *accounts {
-	return &accounts{rate: rate, byUser: map[string]*account{}, connections: map[connectionID]*connection{}}
+func newAccounts(running context.Context, rate int) *accounts {
+	return &accounts{running: running, rate: rate, byUser: map[string]*account{}, connections: map[connectionID]*connection{}}
 }
 
 // connection returns a user's connection that ends with ctx, and whether it is new.
@@ -44,7 +45,7 @@ func (a *accounts) connection(ctx context.Context, user string) (c *connection, 
 	}
 	owner := a.byUser[user]
 	if owner == nil {
-		owner = &account{meter: meter{rate: a.rate, paidAt: time.Now()}}
+		owner = &account{meter: meter{running: a.running, rate: a.rate, paidAt: time.Now()}}
 		a.byUser[user] = owner
 	}
 	c = &connection{ctx: ctx, meter: &owner.meter}

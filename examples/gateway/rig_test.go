@@ -21,7 +21,7 @@ type rig struct {
 }
 
 func newRig(t *testing.T, rate int, sources ...keySource) *rig {
-	o, err := options(demoPasswords, rate, sources)
+	o, err := options(t.Context(), demoPasswords, rate, sources)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,10 +71,15 @@ func (r *rig) connect(t *testing.T, token string) net.Conn {
 	near, far := net.Pipe()
 	go r.ServeConn(t.Context(), far, r.dialBroker)
 	if token != "" {
-		exchange(t, near, fastcodec.SaslHandshake, 1, []byte("\x00\x05PLAIN"))
-		exchange(t, near, fastcodec.SaslAuthenticate, 0, append([]byte{0, 0, 0, byte(len(token))}, token...))
+		logIn(t, near, token)
 	}
 	return near
+}
+
+// logIn sends a token of SASL PLAIN.
+func logIn(t *testing.T, c net.Conn, token string) {
+	exchange(t, c, fastcodec.SaslHandshake, 1, []byte("\x00\x05PLAIN"))
+	exchange(t, c, fastcodec.SaslAuthenticate, 0, append([]byte{0, 0, 0, byte(len(token))}, token...))
 }
 
 const aliceToken = "\x00alice\x00alice-secret"
