@@ -1,0 +1,94 @@
+package embedding
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"testing"
+	"time"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+	"github.com/kafkawire/kafkawire/fastcodec/records"
+	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
+)
+
+// serveStamped is a broker that lists the given nodes, and reports the headers of each record that it gets.
+func serveStamped(conn net.Conn, self int32, nodes []int32, stored chan<- string) {
+	brokertest.Serve(conn, func(r brokertest.Request) (fastcodec.Appender, error) {
+		if r.Key() == fastcodec.Metadata {
+			resp := metadata.NewResponseData()
+			for _, id := range nodes {
+				resp.Brokers = append(resp.Brokers, metadata.ResponseBrokerData{NodeID: id, Host: []byte("secret"), Port: 9093})
+			}
+			return &resp, nil
+		}
+		var req produce.Request
+		check(req.Parse(r.Body, r.Version()))
+		for p := range req.Partitions() {
+			var reader records.Reader
+			reader.Open(p.Records())
+			for reader.Next() {
+				stored <- fmt.Sprintf("%d %s", self, reader.Record().Headers().AppendTo(nil))
+			}
+		}
+		return new(produce.ResponseData), nil
+	})
+}
+
+// askOverTLS sends one request on a new connection, and returns the body of its response.
+func askOverTLS(address string, config *tls.Config, req fastcodec.Appender) []byte {
+	const version = 9
+	conn, err := tls.Dial("tcp", address, config)
+	for end := time.Now().Add(time.Minute); err != nil && time.Now().Before(end); { // until Stamp listens
+		time.Sleep(10 * time.Millisecond)
+		conn, err = tls.Dial("tcp", address, config)
+	}
+	check(err)
+	defer conn.Close()
+	must(conn.Write(must(fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: req.APIKey(), Version: version}, req))))
+	frame := must(fastcodec.NewReader(conn, fastcodec.DefaultLimits).Next())
+	_, body, err := fastcodec.ParseResponse(frame.Payload(), req.APIKey(), version)
+	check(err)
+	return body
+}
+
+func TestStampAddsItsHeaderBeforeThreeBrokersWithTLS(t *testing.T) {
+	config, stored := brokertest.TLS(t), make(chan string, 1)
+	var nodes []int32
+	for range 3 { // ids whose ports are free
+		nodes = append(nodes, int32(brokertest.ReservePort(t)-19092))
+	}
+	brokers := map[int32]string{}
+	for _, id := range nodes {
+		brokers[id] = brokertest.Listen(t, func(conn net.Conn) { serveStamped(tls.Server(conn, config), id, nodes, stored) })
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	ended := make(chan error, 1)
+	go func() { ended <- Stamp(ctx, "127.0.0.1", brokers, config, config) }()
+
+	var builder records.Builder
+	builder.Begin(records.NewBatchHeader())
+	builder.Append(0, nil, []byte("value"))
+	req := produce.NewRequestData()
+	req.Acks = 1
+	req.AddPartition([]byte("orders"), fastcodec.UUID{}, 0).Records = must(builder.Finish())
+
+	var cluster metadata.Response
+	check(cluster.Parse(askOverTLS(fmt.Sprint("127.0.0.1:", 19092+nodes[0]), config, new(metadata.RequestData)), 9))
+	for i, id := range nodes {
+		broker := cluster.Brokers().At(i)
+		askOverTLS(fmt.Sprintf("%s:%d", broker.Host(), broker.Port()), config, &req)
+		if got, want := <-stored, fmt.Sprint(id, " [{via relay}]"); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+	cancel()
+	if err := <-ended; !errors.Is(err, context.Canceled) {
+		t.Errorf("Stamp returns %v, want context.Canceled", err)
+	}
+}
