@@ -72,11 +72,11 @@ func (m *Monitor) countDial(ctx context.Context, network, address string) (net.C
 	return conn, err
 }
 
-// ready answers whether clients can be served: the proxy runs, and a broker answers.
+// ready answers whether clients can be served: the proxy runs, each broker has its own port, and one answers.
 func (m *Monitor) ready(w http.ResponseWriter, _ *http.Request) {
 	err := errors.New("starting")
-	if m.server.Load() != nil {
-		err = m.reach()
+	if s := m.server.Load(); s != nil {
+		err = errors.Join(s.PortConflict(), m.reach())
 	}
 	if m.stopping.Load() {
 		err = errors.New("stopping")
