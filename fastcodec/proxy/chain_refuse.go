@@ -12,6 +12,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/pool"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 )
 
@@ -211,8 +212,10 @@ func (r *Request) placeParts(late int) {
 		r.note().late, r.note().early = r.parts[:late], r.parts[late:]
 	}
 	for i := len(r.parts) - 1; i >= 0 && r.verdict == answered; i-- {
-		frame, err := r.parts[i].Merge(nil, r.frame)
-		r.decide(answered, frame, err)
+		room := blockFor(len(r.frame.B) + len(r.parts[i].Body))
+		merged, err := r.parts[i].Merge(room.B, r.frame.B)
+		r.decide(answered, replacePooled(r.frame, merged), err)
+		pool.Put(room)
 	}
 }
 
