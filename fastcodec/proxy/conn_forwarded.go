@@ -5,6 +5,7 @@ package proxy
 import (
 	"cmp"
 
+	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/budget"
 )
 
@@ -19,6 +20,16 @@ func (s *Session) observeLater(e *entry) {
 		*kept = *e
 		kept.notes = nil // the queue would keep them alive
 	}
+}
+
+// observesFirst reports whether the kept requests must be written and observed before the next one in the input is taken.
+// Otherwise the response to that one could be observed before them.
+func (s *Session) observesFirst(in []byte) bool {
+	if s.unobserved.len() == 0 || len(in) <= fastcodec.SizePrefix {
+		return false
+	}
+	acks, ok := fastcodec.PeekProduceAcks(in[fastcodec.SizePrefix:])
+	return !ok || acks != 0 || s.unobserved.len() == unobservedMost
 }
 
 // hasForwarded reports whether observeForwarded is to be called after a write of requests.

@@ -131,3 +131,25 @@ func TestAnsweredRequestWithAcks0IsObserved(t *testing.T) {
 		t.Errorf("observed %+v", seen)
 	}
 }
+
+// The goroutine of responses can run between the write of requests and the report of those with acks 0.
+func TestRequestsWithAcks0AreObservedBeforeLaterResponses(t *testing.T) {
+	var got []fastcodec.APIKey
+	w := newWire(newProxy(t, Options{Observe: func(x Exchange) { got = append(got, x.Key) }}), nil)
+	silent := request(fastcodec.Produce, 3, 1, "me", produceBody(3, 0, "null")...)
+	beat := request(fastcodec.Heartbeat, 0, 2, "me", 0, 0)
+	writes := 0
+	for in := join(silent, silent, beat); len(in) > 0; writes++ {
+		step := w.s.fromClient(in)
+		in = in[step.taken:]
+		if len(in) == 0 {
+			w.s.fromBroker(response(2, beaten...))
+		}
+		for w.s.hasForwarded() {
+			w.s.observeForwarded(nil)
+		}
+	}
+	if want := []fastcodec.APIKey{fastcodec.Produce, fastcodec.Produce, fastcodec.Heartbeat}; !slices.Equal(got, want) || writes != 2 {
+		t.Errorf("got %v after %d writes, want %v after 2", got, writes, want)
+	}
+}

@@ -148,8 +148,9 @@ func TestSplitRequestIsObservedOnceAndAllocatesNothing(t *testing.T) {
 	if testenv.Race || life.Debug {
 		t.Skip("the race detector drops from pools at random")
 	}
-	observed, sent := 0, 0
-	o := Options{Edits: rewrite.Edits{Records: rewrite.Records{Request: paddingWith(500)}}, Observe: func(Exchange) { observed++ }}
+	observed := make(chan struct{}, 1000)
+	sent := 0
+	o := Options{Edits: rewrite.Edits{Records: rewrite.Records{Request: paddingWith(500)}}, Observe: func(Exchange) { observed <- struct{}{} }}
 	e := openEnds(t, newProxy(t, asSidecar(o)), overTCP)
 	defer e.broker.Close()
 	defer e.client.Close()
@@ -167,8 +168,9 @@ func TestSplitRequestIsObservedOnceAndAllocatesNothing(t *testing.T) {
 			}
 		}
 	})
-	if n > 0 || observed != sent {
-		t.Errorf("%d allocations; %d of %d requests were observed", n, observed, sent)
+	eventually(t, "all are observed", func() bool { return len(observed) >= sent }) // that follows the write
+	if n > 0 || len(observed) != sent {
+		t.Errorf("%d allocations; %d of %d requests were observed", n, len(observed), sent)
 	}
 }
 
