@@ -28,4 +28,27 @@
 // If a call times out or is cancelled while its request is in flight, the connection is
 // closed, so that the late response reaches nobody. The broker may have carried out the
 // request. Later calls return an error that wraps [net.ErrClosed].
+//
+// # Transactions
+//
+// Kafka has two protocols for transactions, and the version of each request decides which one
+// applies. A mix can fence the producer, or expose aborted records. So call [Conn.DoVersion] with
+// the versions of one column:
+//
+//	request                                   old protocol   new protocol
+//	AddPartitionsToTxn, before Produce        up to v3       not sent
+//	Produce                                   v3 to v11      from v12
+//	AddOffsetsToTxn, before TxnOffsetCommit   any            not sent
+//	TxnOffsetCommit                           up to v4       from v5
+//	EndTxn                                    up to v4       v5
+//
+// The old protocol works with any cluster. The new one needs transaction.version with
+// MaxVersionLevel 2 in the FinalizedFeatures of ApiVersions.
+//
+// Begin with FindCoordinator and InitProducerId. Set TransactionalBit in each batch, or aborted
+// records stay visible. In OffsetFetch, set RequireStable and retry after UNSTABLE_OFFSET_COMMIT,
+// or you can read an old offset and process records twice.
+//
+// After EndTxn v5, use the producer id and epoch from its response, and restart the sequence
+// numbers at 0. If a request gets CONCURRENT_TRANSACTIONS, wait and retry.
 package client

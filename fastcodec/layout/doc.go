@@ -26,6 +26,19 @@
 // A [Message] is compiled when it is first requested, then kept and shared by all
 // goroutines. Results alias the body only where the comments say so.
 //
+// Check, Walk, Find, Names, Actions, ErrorCodes and AppendRefusal don't allocate for a well-formed
+// body. Show and the conversions to and from JSON do.
+//
+// # Cut frames
+//
+// Packet captures and eBPF probes often have only the first bytes of a frame, which a view's Parse
+// and [Message.Check] refuse. Names, Find and ErrorCodes yield what is present, and then
+// fastcodec.ErrShort. A cut Produce request often shows only its first topic, because that topic's
+// records come before the next name.
+//
+// To relate the fields of a cut frame to each other, such as a partition to its offset, use the
+// slower [Message.WalkCut].
+//
 // # What is accepted
 //
 // The package accepts what Kafka's own reader accepts, with four exceptions. Three are

@@ -12,6 +12,33 @@
 // a version differently. Decide what to do and add it to decided.go. It also fails if
 // internal/schema/glossary.txt lacks a description of something new, or if marks.tsv lacks a
 // decision about a field that may need a mark.
+//
+// # Marks that the command can't ask for
+//
+// Package schema explains all marks. After importing a new release, read these sources:
+//
+//   - The diff of internal/schema shows addresses, enumerations, limits on records, lists that mean
+//     "all", and defaults that no client sends or that widen a change. It also shows descriptions
+//     that a new field wrongly inherits from the glossary.
+//   - Kafka's class of each changed message, such as FetchRequest.java, shows values that move, get
+//     dropped or change their meaning between versions.
+//   - KafkaApis and ControllerApis show the names that responses hide, and the authorization
+//     checks. Each check needs a "needs" mark.
+//   - The release notes show configs that hold a name. These need code like that for
+//     errors.deadletterqueue.topic.name.
+//
+// # Adding a kind of name
+//
+// The command stops at an unknown entityType, since names that no policy sees could cross between
+// tenants. If none of our kinds fits:
+//
+//  1. Add a kind to entityKinds in internal/schema/notation.go, and let
+//     internal/testkit/conform/names.go skip it as it skips cluster.
+//  2. Map Kafka's type to it in decided.go and facts_test.go. List any other fields of that kind in
+//     marks.tsv and entities.tsv, and import again.
+//  3. All tenants share these names until an edit changes them. In fastcodec/rewrite, add the edit
+//     to Edits, isolates, editsOf, and kinds in entities_test.go.
+//  4. Check that the "needs" marks make Permit ask for a right in each API with such a name.
 package main
 
 import (
