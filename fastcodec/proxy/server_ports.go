@@ -20,7 +20,8 @@ var errPortsMove = errors.New("proxy: brokers would get other ports at each star
 
 // PortConflict returns an error while two brokers need the same port of ServerOptions.Ports. The error names
 // both, and its cure: an address in Map for the second. Responses that name that broker fail meanwhile, including
-// all Metadata. A broker keeps its port for 30 minutes after responses have last named it.
+// all Metadata. A broker keeps its port for 30 minutes after responses have last named it, or until a restart.
+// If ServerOptions.Brokers has such a pair, the Server doesn't start.
 //
 // The result is nil again once Metadata has no such pair, or a minute after a response last had one.
 func (s *Server) PortConflict() error { return s.cluster.Conflict() }
