@@ -17,6 +17,10 @@ import (
 // "shop.eu.orders" exists, so with an underscore, "shop" could block and detect the topics of "shop_eu".
 // Kafka allows no other character in a topic's name.
 //
+// Brokers drop dead letters unless the topic's name begins with their errors.deadletterqueue.topic.name.prefix,
+// so package proxy refuses other dead-letter topics. It can read that setting only if the client has DESCRIBE_CONFIGS on
+// the cluster. Otherwise it refuses the names that would lose their leading "dlq.", and logs a warning for others.
+//
 // With an error, the Edits hide all names.
 func Tenant(name string) (Edits, error) {
 	if name == "" {
