@@ -20,8 +20,12 @@
 // to deny or mask, they get no more than Kafka's ACLs would give them. Scripted cases pin each known
 // detour. Three small models check that edits and refusals neither lose records nor reorder them.
 //
-// A simulation runs the same clients directly and through a Server, while brokers pause, processes
-// restart and strangers come. No healthy client may lose a connection, a record or over 30 seconds to the proxy.
+// A simulation runs the same clients directly and through a Server. They pipeline, write slowly, time out
+// and leave, while brokers pause or move, processes restart and strangers come. No healthy client may
+// lose a connection, a record or over 30 seconds to the proxy. The port of a broker that is down must refuse.
+//
+// Another runs one connection directly and through a relay.Link, for each way in which it can end.
+// The broker must get the same requests and the client the same responses, and the Link must end in time.
 //
 // A seed fixes the input but not the order of goroutines, so repeat one that has failed:
 //

@@ -10,6 +10,7 @@ import (
 	"hash/crc32"
 	"io"
 	"net"
+	"syscall"
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
@@ -68,11 +69,13 @@ func (c *simClient) connect() bool {
 		}
 	}
 	began := c.now()
+	refused := began // or later, when a dial last failed
 	for try := 1; c.ctx.Err() == nil; try++ {
+		listed := false
 		if c.direct {
 			c.address = c.brokers[c.broker-1].address()
-		} else if c.address == "" || try%30 == 0 {
-			c.findBroker()
+		} else if c.address == "" || try%30 == 0 || c.refreshes && try > 1 {
+			listed = c.findBroker()
 		}
 		dialed := c.now()
 		conn, err := c.open(c.address)
@@ -84,6 +87,12 @@ func (c *simClient) connect() bool {
 		}
 		if err != errTimeout {
 			c.checkRefusal(dialed, err)
+		}
+		if errors.Is(err, syscall.ECONNREFUSED) {
+			refused = c.now()
+			c.checkClosedPort(listed)
+		} else {
+			c.checkOpenPort(refused)
 		}
 		c.sleepUntil(c.now() + backoff)
 	}
@@ -103,22 +112,24 @@ func (c *simClient) isDisconnectedBy(e event) bool {
 	return e.kind == disconnects && !c.direct && c.number%2 == 1
 }
 
-// findBroker sets the broker's address, if the proxy answers and lists the broker.
-func (c *simClient) findBroker() {
+// findBroker sets the broker's address, if the proxy answers and lists the broker. It reports whether it did.
+func (c *simClient) findBroker() bool {
 	conn, err := c.open(proxyAddress)
 	if err != nil {
-		return
+		return false
 	}
 	defer conn.Close()
 	var resp metadata.Response
 	if c.ask(conn, 12, &metadata.RequestData{Topics: []metadata.RequestTopicData{}}, &resp) != nil {
-		return
+		return false
 	}
 	for b := range resp.Brokers().All() {
-		if b.NodeID() == c.broker {
+		if b.NodeID() == c.nodeID(c.broker) {
 			c.address = fmt.Sprintf("%s:%d", b.Host(), b.Port())
+			return true
 		}
 	}
+	return false
 }
 
 // open returns a connection that is ready for any request.

@@ -55,6 +55,32 @@ func (c *simClient) checkRefusal(began time.Duration, err error) {
 	c.fault("%s can't connect to broker %d: %v", c.user, c.broker, err)
 }
 
+// checkClosedPort checks a dial that was refused. listed says that Metadata has just named the broker.
+func (c *simClient) checkClosedPort(listed bool) {
+	stopped := slices.ContainsFunc(c.events, func(e event) bool {
+		return e.from <= c.now() && c.now() <= e.to && (e.stopsProxy() || e.restartsBroker() && e.broker == c.broker && c.now() < e.to)
+	})
+	if listed && !stopped {
+		c.fault("Metadata names broker %d, but its port refuses %s", c.broker, c.user)
+	}
+}
+
+// refusalTime is for how long the port of a broker that is down may accept connections.
+const refusalTime = 5 * time.Second
+
+// checkOpenPort checks an attempt to connect that has failed after its dial. All dials since a given time have succeeded.
+// Some clients keep their coordinator until a dial fails.
+func (c *simClient) checkOpenPort(since time.Duration) {
+	if c.login == loginAtBrokers {
+		return // another broker has to stand in, since only clients can ask for Metadata
+	}
+	for _, e := range c.events {
+		if e.restartsBroker() && e.broker == c.broker && max(since, e.from)+refusalTime < c.now() && c.now() < e.to {
+			c.fault("broker %d is down, but its port has accepted %s since %v", c.broker, c.user, since)
+		}
+	}
+}
+
 // needsBrokerOf reports whether an event stops a broker that the client needs to connect. A proxy that has just started
 // may have to ask any broker for the address.
 func (c *simClient) needsBrokerOf(e event) bool {
@@ -169,7 +195,9 @@ func (c *simClient) due(turn time.Duration) time.Duration {
 func (s *simulation) checkShutdowns() {
 	for e, err := range s.shutdowns {
 		disturbed := slices.ContainsFunc(s.events, func(other event) bool {
-			return other.kind == clientsStall && other.from <= e.from || other != e && other.from <= e.to && e.from <= other.to+other.aftermath()
+			overlaps := other != e && other.from <= e.to && e.from <= other.to+other.aftermath()
+			isBrief := other.kind == brokerPauses && other.to-other.from < briefPause
+			return other.kind == clientsStall && other.from <= e.from || overlaps && !isBrief
 		})
 		switch {
 		case err == nil || disturbed:
