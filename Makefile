@@ -1,7 +1,7 @@
 # Short names for what takes more than one command.
 
 # What the records builder writes, to a real broker; then real clients through the proxy
-# to a real cluster of three nodes, also with TLS. Needs a JDK 17, Maven, HAProxy, kcat, Linux, and Python 3
+# to a real cluster of three nodes, also with TLS. Needs a JDK 25, Maven 3.10, HAProxy, kcat, Linux, and Python 3.14
 # for the last two clients. CLIENTS chooses: make interop CLIENTS=tools,java,franz,sarama
 # SKIP leaves out parts: make interop SKIP=volume
 CLIENTS ?= tools,java,franz,sarama,python,librdkafka
@@ -10,7 +10,7 @@ CLIENTS ?= tools,java,franz,sarama,python,librdkafka
 # which has the codec as WebAssembly, and what Go needs to run it.
 ATLAS ?= atlas
 
-# Reference data, written by Kafka's own classes below OUT. Needs a JDK 17 and Maven.
+# Reference data, written by Kafka's own classes below OUT. Needs a JDK 25 and Maven 3.10.
 SEED ?= 20261129
 OUT ?= .
 

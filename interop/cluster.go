@@ -53,7 +53,7 @@ func classpath(here, cache string) (string, error) {
 	have, err := os.Stat(file)
 	made, err2 := os.Stat(pom)
 	if err != nil || err2 != nil || have.ModTime().Before(made.ModTime()) {
-		cmd := exec.Command("mvn", "-q", "-B", "-f", pom, "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath", "-Dmdep.outputFile="+file)
+		cmd := exec.Command("mvn", "-q", "-B", "-f", pom, "validate", "dependency:build-classpath", "-Dmdep.outputFile="+file)
 		if out, err := cmd.CombinedOutput(); err != nil {
 			return "", fmt.Errorf("mvn: %w\n%s", err, out)
 		}

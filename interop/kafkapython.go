@@ -11,7 +11,7 @@ import (
 
 // renewPython makes the stream of kafka-python go on with a new producer and consumer. stdin is its input.
 //
-// A restart of the proxy can reset a connection before its TLS handshake. In kafka-python 3.0.12, that
+// A restart of the proxy can reset a connection before its TLS handshake. In kafka-python 3.0.13, that
 // raises a ConnectionResetError, and the loop that refreshes metadata survives only a KafkaError.
 // The client logs "Metadata refresh: failed [Errno 104]", and stores nothing once a broker stops.
 func renewPython(stdin io.Writer) error {

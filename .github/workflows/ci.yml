@@ -8,7 +8,7 @@ on:
 permissions:
   contents: read
 
-# .ci/run installs the packages that a stage needs.
+# .ci/run installs the Debian packages that a stage needs.
 jobs:
   ci:
     runs-on: ubuntu-latest
@@ -24,6 +24,9 @@ jobs:
         with:
           distribution: temurin
           java-version: "25"
+      - uses: actions/setup-python@v6
+        with:
+          python-version-file: .python-version
       - run: .ci/run
         env:
           CI_SKIP: fuzz # which has its own job

@@ -120,12 +120,12 @@ func (b *builder) buildJava() ([]string, error) {
 	return append(command, "Worker", b.frames), err
 }
 
-// artifacts are kafka-clients, the compressors that it depends on, and a logger for its classes
-// for records.
+// artifacts are kafka-clients, the latest releases of the compressors that it depends on, and a
+// logger for its classes for records.
 var artifacts = []string{
 	"org.apache.kafka:kafka-clients:" + kafkaClients,
-	"at.yawk.lz4:lz4-java:1.11.2", "com.github.luben:zstd-jni:1.5.7-17", "org.xerial.snappy:snappy-java:1.1.10.7",
-	"org.slf4j:slf4j-api:1.7.36", "org.slf4j:slf4j-nop:1.7.36",
+	"at.yawk.lz4:lz4-java:1.17.1", "com.github.luben:zstd-jni:1.6.0-3", "org.xerial.snappy:snappy-java:1.1.10.13",
+	"org.slf4j:slf4j-api:2.0.20", "org.slf4j:slf4j-nop:2.0.20",
 }
 
 // compileJava compiles sources into the folder classes, and returns a command that lacks only
@@ -135,7 +135,7 @@ func (b *builder) compileJava(classes string, sources ...string) ([]string, erro
 	for _, artifact := range artifacts {
 		jar := filepath.Join(b.dir, strings.Join(strings.Split(artifact, ":")[1:], "-")+".jar")
 		if _, err := os.Stat(jar); err != nil {
-			if _, err := b.run("mvn", "-q", "-B", "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy",
+			if _, err := b.run("mvn", "-q", "-B", "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy",
 				"-Dartifact="+artifact, "-DoutputDirectory="+b.dir); err != nil {
 				return nil, err
 			}
@@ -143,7 +143,7 @@ func (b *builder) compileJava(classes string, sources ...string) ([]string, erro
 		jars = append(jars, jar)
 	}
 	path := strings.Join(jars, string(os.PathListSeparator))
-	if _, err := b.run("javac", append([]string{"-cp", path, "-d", classes}, sources...)...); err != nil {
+	if _, err := b.run("javac", append([]string{"--release", "25", "-cp", path, "-d", classes}, sources...)...); err != nil {
 		return nil, err
 	}
 	// The serial collector takes the least CPU time. The thresholds are a tenth of the defaults:

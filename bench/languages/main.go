@@ -12,8 +12,8 @@
 // -batches instead reads, builds and edits record batches of every codec, compared with franz-go
 // and Java. Its rows have names such as "lz4, JSON, 16 KB, build".
 //
-// The first run builds the workers, which takes minutes. It needs cargo for Rust, and a JDK 17 and
-// Maven for Java; without them, the other codecs are compared.
+// The first run builds the workers, which takes minutes. It needs Rust 1.100 with cargo, and a JDK 25 with
+// Maven 3.10; without them, the other codecs are compared.
 package main
 
 import (

@@ -78,9 +78,8 @@ func (b *builder) buildRust(c crate) ([]string, error) {
 			}
 		}
 	}
-	// krabka-protocol asks for Rust 1.98, and builds with 1.95.
 	target := filepath.Join(dir, "target")
-	_, err = cargo("build", "--release", "--ignore-rust-version", "--target-dir", target)
+	_, err = cargo("build", "--release", "--target-dir", target)
 	return []string{filepath.Join(target, "release", "worker"), b.frames}, err
 }
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Writes the reference data with Kafka's own classes. Needs a JDK 17 and Maven.
+# Writes the reference data with Kafka's own classes. Needs a JDK 25 and Maven 3.10.
 #
 #   make.sh ROOT SEED    writes below ROOT/testdata and ROOT/fastcodec/testdata
 set -euo pipefail
@@ -27,8 +27,8 @@ for release in "${releases[@]}"; do
   echo "Kafka $release"
   profile='!topics' programs=("$here"/src/{Vectors,Verdicts,Refusals}.java)
   if [[ $release == "$newest" ]]; then profile=topics programs=("$here"/src/*.java); fi
-  mvn -q -B -f "$here/pom.xml" -P "$profile" -Dkafka="$release" dependency:build-classpath -Dmdep.outputFile="$work/$release.classpath"
-  javac -J-XX:TieredStopAtLevel=1 -encoding UTF-8 -d "$work/$release" -sourcepath "$here/src" -cp "$(<"$work/$release.classpath")" "${programs[@]}"
+  mvn -q -B -f "$here/pom.xml" -P "$profile" -Dkafka="$release" validate dependency:build-classpath -Dmdep.outputFile="$work/$release.classpath"
+  javac -J-XX:TieredStopAtLevel=1 --release 25 -d "$work/$release" -sourcepath "$here/src" -cp "$(<"$work/$release.classpath")" "${programs[@]}"
   jars+=("$release=$(tr : '\n' <"$work/$release.classpath" | grep "kafka-clients-$release.jar")")
   run "$release" Vectors "$work/vectors-$release" "$release" "$seed"
 done
