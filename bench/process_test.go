@@ -33,6 +33,7 @@ type setup struct {
 	NoSplice bool   // the relay with kmsg reads each frame whole
 	BothTLS  bool   // the broker has TLS too, and kafkawire's relay is a proxy.Server
 
+	Link      bool // kafkawire's relay is a relay.Link
 	Unwrapped bool // kafkawire's relay doesn't call proxy.BeneathTLS
 }
 

@@ -22,18 +22,24 @@ type relayRow struct {
 	noSplice bool
 	bothTLS  bool // the broker has TLS too, and kafkawire is a proxy.Server
 
+	link      bool // kafkawire is a relay.Link
 	unwrapped bool // kafkawire doesn't call proxy.BeneathTLS
 }
 
 var relayRows = []relayRow{
 	{load: load{name: "300 B, one in flight", size: 300, depth: 1}},
+	{load: load{name: "Link: 300 B, one in flight", size: 300, depth: 1}, link: true},
 	{load: load{name: "300 B, five in flight", size: 300, depth: 5}},
 	{load: load{name: "5 KB, sixteen queued", size: 5e3, depth: 16, queued: true}},
+	{load: load{name: "Link: 5 KB, sixteen queued", size: 5e3, depth: 16, queued: true}, link: true},
 	{load: load{name: "16 KB, five in flight", size: 16e3, depth: 5}},
 	{load: largeFetch("Fetch of 1 MB")},
+	{load: largeFetch("Link: Fetch of 1 MB"), link: true},
 	{load: largeFetch("Fetch of 1 MB, kmsg without splice"), noSplice: true},
-	{load: load{name: "Metadata of 10,000 partitions", key: fastcodec.Metadata, depth: 1, partitions: 10000, perTopic: 39}},
+	{load: wideMetadata},
+	{load: wideMetadata.named("Link: " + wideMetadata.name), link: true},
 	{load: load{name: "TLS: 300 B, five in flight", size: 300, depth: 5, tls: true}},
+	{load: load{name: "Link, TLS: 300 B, five in flight", size: 300, depth: 5, tls: true}, link: true},
 	{load: load{name: "TLS: 16 KB, five in flight", size: 16e3, depth: 5, tls: true}},
 	{load: load{name: "Server, TLS: 300 B, five in flight", size: 300, depth: 5, tls: true}, bothTLS: true},
 	{load: load{name: "Server, TLS: 16 KB, five in flight", size: 16e3, depth: 5, tls: true}, bothTLS: true},
@@ -43,6 +49,8 @@ var relayRows = []relayRow{
 	{load: largeFetch("prefix: Fetch of 1 MB"), prefix: tenantPrefix},
 	{load: wideFetch.named("prefix: " + wideFetch.name), prefix: tenantPrefix},
 }
+
+var wideMetadata = load{name: "Metadata of 10,000 partitions", key: fastcodec.Metadata, depth: 1, partitions: 10000, perTopic: 39}
 
 // smallRecords is like librdkafka, which sends a Produce request as many small TLS records.
 var smallRecords = load{name: "Server, TLS: 5 KB in 50 TLS records", size: 5e3, depth: 1, queued: true, tls: true, pieces: 50}
@@ -148,7 +156,7 @@ func startRelay(t testing.TB, codec string, row relayRow, atClient, atBroker con
 // startRelayAlone starts a relay, and returns the broker that it dials.
 func startRelayAlone(t testing.TB, codec string, row relayRow) (*process, *relayBroker) {
 	broker := startRelayBroker(t, row.bothTLS)
-	s := setup{Codec: codec, Upstream: broker.address.String(), Prefix: row.prefix, NoSplice: row.noSplice, BothTLS: row.bothTLS, Unwrapped: row.unwrapped}
+	s := setup{Codec: codec, Upstream: broker.address.String(), Prefix: row.prefix, NoSplice: row.noSplice, BothTLS: row.bothTLS, Link: row.link, Unwrapped: row.unwrapped}
 	return startProcess(t, s), broker
 }
 
