@@ -39,14 +39,14 @@ func (r *runner) addCosts(root, topic string) error {
 }
 
 // compile returns the user CPU time that a build of a package takes if only the standard library
-// has been built.
+// has been built. It ignores GOFLAGS, which can make the compiler do less.
 func compile(root, pkg string) (time.Duration, error) {
-	if _, err := run(root, "", "go", "build", "-gcflags=std=", pkg); err != nil {
+	if _, err := run(root, "GOFLAGS=", "go", "build", "-gcflags=std=", pkg); err != nil {
 		return 0, err
 	}
 	// A flag without effect that the build cache hasn't seen.
 	fresh := fmt.Sprintf("-gcflags=all=-D=/%d", time.Now().UnixNano())
-	state, err := run(root, "", "go", "build", fresh, "-gcflags=std=", pkg)
+	state, err := run(root, "GOFLAGS=", "go", "build", fresh, "-gcflags=std=", pkg)
 	if err != nil {
 		return 0, err
 	}

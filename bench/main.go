@@ -9,17 +9,18 @@
 //
 // -readme measures the table in the repository's README, and prints it beside the published ratios.
 //
-// -capture FILE measures your own traffic. Root, Heap, Batches, Languages, Broker and Build take
-// minutes, and run only if -only names them. Root is "go test -bench ." in the repository's root.
+// -capture FILE measures your own traffic. Root, Policies, Heap, Batches, Languages, Broker and Build
+// run only if -only names them, and most take minutes. Root is "go test -bench ." in the repository's root.
+// Policies measures an idle consumer behind the proxy's policies.
 // Batches compares every codec of record batches with Java and franz-go.
-// Broker measures the proxy at a real broker, and needs Linux, a JDK, Maven,
+// Broker measures the proxy at a real broker, and needs Linux, a JDK 25, Maven 3.10,
 // HAProxy and 20 GB of disk.
 //
 // -beside DIR adds kafkawire from another checkout as one more side, named after its commit.
 //
 // -write writes BENCHMARKS.md with its chart and raw results, and keeps the results of what it
 // doesn't measure. Without -only, it measures all but Broker. The page names the commit and the
-// machine of each part, so commit first, and run it on a machine that does nothing else.
+// machine, so commit first, and run it on a machine that does nothing else.
 //
 // The exit status is 2 for any failure, such as a crash, unequal results or an allocation by kafkawire.
 package main
@@ -61,12 +62,12 @@ func main() {
 	flag.DurationVar(&o.time, "time", 25*time.Millisecond, "time per benchmark and round")
 	flag.DurationVar(&o.settle, "settle", 90*time.Second, "with -write, the most time for further rounds of ratios with a wide spread")
 	flag.DurationVar(&o.brokerTime, "broker-time", 12*time.Minute, "the most time for all rounds of Broker")
-	flag.StringVar(&o.rows, "rows", "", "measure only the rows that match `REGEXP`, such as 'Heartbeat' or 'lz4, JSON, 16 KB, build'; in Batches, it can also choose payloads of which BENCHMARKS.md has only sizes; Root, Heap, Languages and Build refuse it")
+	flag.StringVar(&o.rows, "rows", "", "measure only the rows that match `REGEXP`, such as 'Heartbeat' or 'lz4, JSON, 16 KB, build'; in Batches, it can also choose payloads of which BENCHMARKS.md has only sizes; Root, Policies, Heap, Languages and Build refuse it")
 	flag.BoolVar(&o.readme, "readme", false, "measure the README's table, and print it beside the published ratios")
 	flag.StringVar(&o.beside, "beside", "", "also measure the checkout in `DIR`, in the benchmarks that it has, in Batches and in Broker")
 	flag.BoolVar(&o.write, "write", false, "write the results to BENCHMARKS.md")
 	flag.BoolVar(&o.stored, "stored", false, "measure nothing, and use "+resultsFile)
-	flag.StringVar(&o.only, "only", "", "measure only `WORK` that starts with this: a benchmark such as Job, Parse or Records, or Root, Heap, Batches, Languages, Broker, Build; commas separate several")
+	flag.StringVar(&o.only, "only", "", "measure only `WORK` that starts with this: a benchmark such as Job, Parse or Records, or Root, Policies, Heap, Batches, Languages, Broker, Build; commas separate several")
 	flag.IntVar(&o.slowest, "slowest", 5, "number of inputs to name among those with the lowest ratios")
 	flag.StringVar(&o.capture, "capture", "", "measure the frames of `FILE`, a packet capture or lines in the form of testdata/captures")
 	flag.BoolVar(&o.least, "least", false, "compare the least times instead of the medians, to try code on a busy machine")
@@ -157,7 +158,7 @@ func (r *results) print(w io.Writer, slowest int) {
 	if len(rows) < len(r.rows) {
 		fmt.Fprintf(t, "%s\n\n", r.brokerTables())
 	}
-	for _, text := range []string{r.rootTable(), r.coresTable(), r.serverTable(), r.heapTable(), r.relayTable()} {
+	for _, text := range []string{r.rootTable(), r.coresTable(), r.serverTable(), r.heapTable(), r.relayTable(), r.policiesTable()} {
 		if text != noRows {
 			fmt.Fprintf(t, "%s\n\n", text)
 		}

@@ -92,6 +92,7 @@ func (r *results) markdown() []byte {
 	parts["servers"], parts["heaps"], parts["relays"] = r.serverTable(), r.heapTable(), r.relayTable()
 	parts["root"] = r.rootTable()
 	parts["cores"] = r.coresTable()
+	parts["policies"] = r.policiesTable()
 	parts["origins"] = r.origins()
 	for _, n := range r.notes {
 		parts[n.topic] += "- " + n.text + "\n"

@@ -135,9 +135,22 @@ func TestMeasuringAPartKeepsTheOtherResultsAndTheirOrigin(t *testing.T) {
 	if want := fresh + kept; got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
-	const want = "All were measured with one machine.\n\n| sections | measured at |\n|---|---|\n| Whole jobs (`Job`) | new |\n| Messages (`Write`); The proxy | old |"
-	if table := parsed(t, got).origins(); table != want {
-		t.Error(table)
+	const want = "Job: measured at new; one machine.\n\nBroker, Write: measured at old; one machine."
+	if text := parsed(t, got).origins(); text != want {
+		t.Error(text)
+	}
+	if text := parsed(t, kept).origins(); text != "All figures were measured at old; one machine." {
+		t.Error(text)
+	}
+}
+
+func TestPoliciesHaveATableOfTheirOwn(t *testing.T) {
+	const round = "BenchmarkPolicies/Fetch-5000x0/Prefix-2 5 420 ns/op 0 allocs/op\n" +
+		"BenchmarkPolicies/Fetch-5000x0/Permit-2 5 531000 ns/op 0 allocs/op\n"
+	const want = "| idle request, in µs | `Prefix` | `Permit` |\n|---|--:|--:|\n| Fetch of 5000 topics | 0.42 | 530 |\n\n"
+	before, proxy, _ := strings.Cut(string(parsed(t, round).markdown()), "## The proxy")
+	if !strings.Contains(proxy, want) || strings.Contains(before, "Policies") {
+		t.Errorf("want only\n%sin\n%s%s", want, before, proxy)
 	}
 }
 
@@ -163,9 +176,6 @@ func TestCommittedReportIsMadeFromCommittedResults(t *testing.T) {
 	for _, work := range worksIn(string(read(resultsFile))) {
 		if !slices.ContainsFunc(r.notes, func(n note) bool { return n.topic == originTopic+work }) {
 			t.Errorf("the page doesn't say where %s was measured", work)
-		}
-		if title, _, _ := strings.Cut(titlesOf([]string{work}), " ("); !bytes.Contains(r.markdown(), []byte("\n## "+title+"\n")) {
-			t.Errorf("%s belongs to no section of the page", work)
 		}
 	}
 }

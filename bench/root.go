@@ -1,4 +1,4 @@
-// The benchmarks in the repository's root, which have no other side.
+// The benchmarks of the library's module, which have no other side.
 
 package main
 
@@ -66,7 +66,7 @@ func (r *results) rootIndex(name, cpus string) int {
 func (r *results) rootTable() string {
 	var t table
 	for _, x := range r.root {
-		if !strings.HasSuffix(x.name, parallel) {
+		if !strings.HasSuffix(x.name, parallel) && !strings.HasPrefix(x.name, policiesPrefix) {
 			t.set(x.name, x.unit, number(median(x.costs).Center))
 		}
 	}

@@ -79,7 +79,7 @@ func (o options) checkRows() error {
 	if o.stored {
 		return errors.New("-rows can't be combined with -stored; benchstat selects from " + resultsFile)
 	}
-	for _, work := range []string{"Root", "Heap", "Languages", "Build"} {
+	for _, work := range []string{"Root", "Policies", "Heap", "Languages", "Build"} {
 		if o.names(work) {
 			return fmt.Errorf("-rows can't select rows of %s", work)
 		}

@@ -41,7 +41,7 @@ func (r *runner) measure() (raw []byte, err error) {
 	}
 	only := strings.Split(r.only, ",")
 	inThisPackage := func(start string) bool {
-		return !slices.Contains([]string{"Root", "Batches", "Languages", "Broker", "Heap", "Build"}, start)
+		return !slices.Contains([]string{"Root", "Policies", "Batches", "Languages", "Broker", "Heap", "Build"}, start)
 	}
 	all := r.write && r.only == ""
 	for _, step := range []struct {
@@ -50,6 +50,7 @@ func (r *runner) measure() (raw []byte, err error) {
 		run    func() error
 	}{
 		{"root", all || r.names("Root"), r.rootBenchmarks},
+		{"policies", all || r.names("Policies"), r.policies},
 		{"benchmarks", slices.ContainsFunc(only, inThisPackage), r.benchmarks},
 		{"heap", all || r.names("Heap"), r.heap},
 		{"batches", all || r.names("Batches"), r.batches},
