@@ -47,8 +47,7 @@ func (q *clientFrame) settleGuest(b *batch) bool {
 	case g.withheld == nil, s.requests.pause.cause() != running:
 		return q.stop(wait)
 	case !g.asked:
-		g.ask(s, b)
-		return q.stop(wait)
+		return q.askForBrokers(b)
 	case g.known():
 		return q.fails(errTurnedAway)
 	}
@@ -57,8 +56,15 @@ func (q *clientFrame) settleGuest(b *batch) bool {
 	return q.stop(done)
 }
 
-// ask asks for the brokers with the guest's login. The answer dismisses the guests of those that it names.
-func (g *guest) ask(s *Session, b *batch) {
-	g.asked = true
-	s.lookUp(b, cluster.Question)
+// askForBrokers asks for the brokers with the guest's login.
+func (q *clientFrame) askForBrokers(b *batch) bool {
+	s := q.session
+	s.upstream.guest.asked = true
+	return q.sendOwn(b, newOwnRequest(brokerLookup, s.withFreeID(cluster.Question)))
+}
+
+// learnBrokers reads a Metadata response to the proxy on a guest's connection. That dismisses the guests of the brokers in it.
+func (a *brokerFrame) learnBrokers() bool {
+	s := a.session
+	return s.upstream.guest == nil || a.key() != fastcodec.Metadata || a.check(s.proxy.cluster.Learn(a.body, a.version()))
 }
