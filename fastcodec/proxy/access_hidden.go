@@ -14,20 +14,6 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
-// showsTopics reports whether the response to e may have substitutes.
-func (s *Session) showsTopics(e *entry) bool {
-	return len(s.ids.substitutes) > 0 && has(e.key(), true, e.version(), layout.EntityTopicID)
-}
-
-// showTopics returns a response with the ids that hideTopics has replaced, or nil if there are none.
-func (s *Session) showTopics(e *entry, frame []byte) ([]byte, error) {
-	if !s.showsTopics(e) {
-		return nil, nil
-	}
-	frame = s.responses.clone(frame)
-	return frame, s.ids.substitutes.Show(frame, e.key(), e.version())
-}
-
 // filtersTopics reports whether the response to e may have hidden topics by id only, which the
 // Rewriter can't tell.
 func (s *Session) filtersTopics(e *entry) bool {
@@ -50,17 +36,6 @@ func (s *Session) filterTopics(e *entry, frame []byte) ([]byte, error) {
 		}
 		return fastcodec.CodeUnknownTopicID
 	})
-}
-
-// hidesUnknown reports whether an id without a known name is left out of a response. It is if
-// offsets or records come with it, unless they are only the error for the substitute sent. A
-// group's description keeps it: the topic may be new, and the id alone reaches nothing.
-func (s *Session) hidesUnknown(key fastcodec.APIKey, id, sent fastcodec.UUID) bool {
-	if _, ok := s.ids.substitutes[sent]; ok || !partial.OnlyLists(key) && !fetches(key) {
-		return false
-	}
-	s.lookups.miss(id)
-	return true
 }
 
 // A hideFunc returns 0 for a name that the client may see, and otherwise the code to refuse it with.

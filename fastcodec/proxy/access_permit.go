@@ -271,14 +271,6 @@ func (p *permit) response(r *Response) {
 	}
 }
 
-// reachableTopic returns the client's name for a topic id of the current request, or nil.
-func (s *Session) reachableTopic(id fastcodec.UUID) (name []byte) {
-	if !s.ids.hide.Has(id) {
-		name, _ = s.topicText(id)
-	}
-	return name
-}
-
 // Topics that a broker creates in passing. Any topic can be missing by the time a request arrives,
 // so Permit forwards none that could create a topic without the right.
 

@@ -6,7 +6,6 @@
 package proxy
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -102,23 +101,18 @@ func (r *Request) RefuseNames(f func(layout.Name) fastcodec.ErrorCode) {
 }
 
 func (r *Request) refuseName(n layout.Name, f func(layout.Name) fastcodec.ErrorCode) {
-	code, named := cmp.Or(r.refusal, fastcodec.CodeUnknownTopicID), n
+	named := n
 	if onlyID(n) {
-		if r.session.ids.hide[n.ID] {
-			return // the broker answers that there is no such topic
+		text := r.session.reachableTopic(n.ID)
+		if text == nil {
+			r.refuseUnnamed(n)
+			return
 		}
-		if text, _ := r.session.topicText(n.ID); text != nil {
-			named.Text = r.session.ids.pushName(text)
-			defer r.session.ids.popName(named.Text)
-		}
+		named.Text = r.session.ids.pushName(text)
+		defer r.session.ids.popName(named.Text)
 	}
-	if !onlyID(named) {
-		code = f(named)
-		r.acted = r.acted || code != 0
-	} else if r.ofUser {
-		r.nameless.Add(n.ID) // it stays refused after a Hold
-	}
-	if code != 0 {
+	if code := f(named); code != 0 {
+		r.acted = true
 		r.refused.AddName(n, partial.Cause{Code: code, Message: r.reason})
 	}
 }

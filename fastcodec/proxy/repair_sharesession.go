@@ -258,22 +258,6 @@ func (s *shareSession) addUnnamed(b *shareBuffer) {
 	b.changed.Topics = b.topics
 }
 
-// refuseHiddenShares answers the hidden and unknown ids of a request. For a substitute, a broker would
-// fail the whole request.
-func (r *Request) refuseHiddenShares() {
-	s := r.session
-	if len(s.ids.hide) == 0 {
-		return
-	}
-	for n := range r.message().Names(r.body()) {
-		if onlyID(n) && s.ids.hide[n.ID] {
-			r.refused.AddName(n, partial.Cause{Code: fastcodec.CodeUnknownTopicID})
-			s.ids.substitutes.Add(s.proxy.secret, n.ID) // see hidesUnknown
-		}
-	}
-	r.withoutRefusedNames()
-}
-
 // noteForwarded notes the partitions that the Handlers and edits have let through, and makes
 // the broker forget the others.
 func (all *shareSessions) noteForwarded(r *Request) {
