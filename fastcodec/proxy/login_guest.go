@@ -56,6 +56,21 @@ func (q *clientFrame) settleGuest(b *batch) bool {
 	return q.stop(done)
 }
 
+// admitGuest refuses a request that needs another broker than the one that the client has reached.
+func (q *clientFrame) admitGuest(b *batch) bool {
+	switch g := q.session.upstream.guest; {
+	case g == nil:
+	case !cluster.GuestMay(q.key(), g.standIn):
+		q.askForBrokers(b) // so that the client's next try finds its broker
+		return q.refuse(errStandIn)
+	case !g.asked && !cluster.GuestMay(q.key(), true):
+		// With SASL, only a client's connection can ask, and clients that have come from another Server
+		// may never do so.
+		return q.askForBrokers(b)
+	}
+	return true
+}
+
 // askForBrokers asks for the brokers with the guest's login.
 func (q *clientFrame) askForBrokers(b *batch) bool {
 	s := q.session
