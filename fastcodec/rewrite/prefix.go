@@ -92,7 +92,12 @@ func (n *Names) prefix(scratch []byte) []byte {
 	return prefix
 }
 
-// isPrefix reports whether n is as Prefix has returned it, for a prefix that isn't empty.
-func (n *Names) isPrefix() bool {
-	return sameCode(n.Request, addsPrefix) && n.prefix(nil) != nil
+// purePrefix returns the prefix if n is as Prefix has returned it, and otherwise "".
+func (n *Names) purePrefix() string {
+	if !sameCode(n.Request, addsPrefix) {
+		return ""
+	}
+	return string(n.prefix(nil))
 }
+
+func (n *Names) isPrefix() bool { return n.purePrefix() != "" }
