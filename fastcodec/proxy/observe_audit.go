@@ -199,7 +199,7 @@ func (q *clientFrame) keepNames() error {
 // keepUnread makes a request that is refused before its body is read the undecided one. A Server needs no
 // such line, since it reports the request as the failure of its connection.
 func (q *clientFrame) keepUnread() {
-	if s := q.session; !s.proxy.reportsFailures && !s.failedAfter {
+	if s := q.session; !s.proxy.reportsFailures && !s.acks.refused {
 		s.names.undecided = q.entry
 		s.names.undecided.rule, s.names.undecided.names = served, keptNames{list: noNames}
 	}
