@@ -64,6 +64,27 @@ func TestPortOfABrokerThatIsDownRefuses(t *testing.T) {
 	}
 }
 
+func TestPortOfTheOnlyBootstrapBrokerRefuses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := new(fleet)
+		f.rig = &rig{t: t, view: f.brokersFor, down: f.isDown}
+		f.run(1, 102)
+		f.start(proxy.ServerOptions{Bootstrap: []string{broker(102)}, Ports: proxy.PortRange{Low: 19100, High: 19199}})
+		synctest.Wait()
+		f.run(1)
+		for round := range 3 {
+			f.wantReceiver(19102, nobody)
+			time.Sleep(5 * time.Second)
+			if !f.refuses(19102) || f.refuses(19101) {
+				t.Fatalf("round %d: the stopped broker's port refuses: %v; the other one: %v", round, f.refuses(19102), f.refuses(19101))
+			}
+			time.Sleep(3 * time.Second)
+		}
+		f.run(1, 102)
+		f.wantReceiver(19102, broker(102))
+	})
+}
+
 func TestPortOpensBeforeAResponseNamesItsBroker(t *testing.T) {
 	for name, ask := range map[string]func(conn) error{
 		"Metadata":        func(c conn) error { _, err := c.brokers(); return err },
