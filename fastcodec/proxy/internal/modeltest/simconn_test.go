@@ -31,8 +31,9 @@ type simConn struct {
 	number        int           // its index in simClient.conns
 	opened, ready time.Duration // when it was dialed, and when the login was complete
 	attempts      []*attempt
-	timedOut      bool      // the client has given up waiting for a response
-	lastWrite     time.Time // when it returned
+	halfClosed    time.Duration // when the client closed its side, or 0
+	timedOut      bool          // the client has given up waiting for a response
+	lastWrite     time.Time     // when it returned
 }
 
 func (c *simConn) Write(p []byte) (int, error) {

@@ -35,8 +35,20 @@ func (c *simClient) interrupts(e event, conn *simConn) (from time.Duration, ok b
 	return e.from, ok && conn.opened <= e.from
 }
 
+// mayGiveWay reports whether a connection has ended while its paused broker could fill MaxConnections, and over
+// a second after its client closed its side. A Server can't tell that client from those that have left.
+func (c *simClient) mayGiveWay(conn *simConn) bool {
+	waited := conn.halfClosed > 0 && conn.halfClosed+time.Second <= conn.ended
+	return waited && c.fewConnections && !c.direct && slices.ContainsFunc(c.events, func(e event) bool {
+		return e.kind == brokerPauses && e.broker == c.broker && e.from <= conn.ended && conn.ended <= e.to
+	})
+}
+
 // checkLoss checks that an event explains the end of a connection.
 func (c *simClient) checkLoss(conn *simConn) {
+	if c.mayGiveWay(conn) {
+		return
+	}
 	for _, e := range c.events {
 		if from, ok := c.interrupts(e, conn); ok && from <= conn.ended && (e.kind != brokerPauses || conn.ended <= e.to) {
 			return
@@ -148,7 +160,7 @@ func (c *simClient) checkStored(conn *simConn) int {
 // mayRepeat reports whether a connection may end without the response to a request that is stored. The
 // client then sends those records again. A Shutdown that ends in time is no reason for that.
 func (c *simClient) mayRepeat(conn *simConn) bool {
-	return conn.timedOut || slices.ContainsFunc(c.events, func(e event) bool {
+	return conn.timedOut || c.mayGiveWay(conn) || slices.ContainsFunc(c.events, func(e event) bool {
 		from, ok := c.interrupts(e, conn)
 		return ok && from <= conn.ended && (e.kind != proxyRestarts || errors.Is(c.shutdowns[e], context.DeadlineExceeded))
 	})
