@@ -115,6 +115,45 @@ func TestClientsThatHaveLeftAFrozenBrokerGiveWay(t *testing.T) {
 	}
 }
 
+func TestHalfClosedClientOfASlowBrokerKeepsItsPlace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const front, requests = "10.0.0.1:9092", 20
+		var network brokertest.Network
+		slow := func(context.Context, string, string) (net.Conn, error) {
+			near, far := brokertest.Pipe(4 << 10)
+			go brokertest.Serve(far, func(brokertest.Request) (fastcodec.Appender, error) {
+				time.Sleep(700 * time.Millisecond)
+				return &fastcodec.Raw{0, 0}, nil
+			})
+			return near, nil
+		}
+		s, err := NewServer(ServerOptions{Listen: front, ListenFunc: network.Listen, Ports: PortRange{19100, 19105}, MaxConnections: 1,
+			Logger: slog.New(slog.DiscardHandler), Bootstrap: []string{"10.0.0.2:9092"}, DialFunc: slow})
+		if err == nil {
+			err = s.Start()
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer time.Sleep(time.Minute) // the broker ends
+		defer s.Close()
+		c, err := network.Dial(t.Context(), "tcp", front)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.Write(bytes.Repeat(beatOf(1), requests))
+		c.(halfCloser).CloseWrite()
+		time.Sleep(5 * leftGrace)
+		if _, err := network.Dial(t.Context(), "tcp", front); err != nil {
+			t.Fatal(err)
+		}
+		got, err := io.ReadAll(c)
+		if n := len(got) / len(response(1, 0, 0)); n != requests {
+			t.Errorf("%d of %d responses, %v", n, requests, err)
+		}
+	})
+}
+
 // The proxy doesn't read from such a client, so it never gets to the end of its input.
 func TestClientThatHasLeftDuringAWriteToAFrozenBrokerGivesWay(t *testing.T) {
 	if runtime.GOOS != "linux" {

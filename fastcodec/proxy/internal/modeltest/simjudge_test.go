@@ -40,7 +40,7 @@ func (c *simClient) interrupts(e event, conn *simConn) (from time.Duration, ok b
 func (c *simClient) mayGiveWay(conn *simConn) bool {
 	waited := conn.halfClosed > 0 && conn.halfClosed+time.Second <= conn.ended
 	return waited && c.fewConnections && !c.direct && slices.ContainsFunc(c.events, func(e event) bool {
-		return e.kind == brokerPauses && e.broker == c.broker && e.from <= conn.ended && conn.ended <= e.to
+		return e.kind == brokerPauses && e.broker == c.broker && e.from <= conn.ended && conn.ended <= e.to+e.aftermath()
 	})
 }
 
