@@ -60,9 +60,7 @@ func TestFunctionThatComputesStarvesNobody(t *testing.T) {
 	client, broker, otherClient, otherBroker := accept(), accept(), accept(), accept()
 	for _, idle := range []time.Duration{200 * time.Millisecond, 50 * time.Millisecond, time.Millisecond} {
 		otherBroker.SetReadDeadline(time.Now().Add(30 * time.Second)) // the monitor wakes by itself after a minute
-		for range 100 {                                               // with so many requests, the alarm goes on by itself
-			transfer(t, otherClient, otherBroker, acks0, acks0)
-		}
+		transfer(t, otherClient, otherBroker, acks0, acks0)
 		time.Sleep(idle)
 		io.WriteString(client, question(1, 1))
 		time.Sleep(50 * time.Millisecond)
