@@ -1,7 +1,7 @@
 // The requests that the proxy sends for itself on a client's connection to its broker.
 //
 // Such a request joins the queue of requests in flight, so its response is paired like any other. That response is
-// held as a whole. The client never gets it, and neither Observe nor Audit learns of the request.
+// never streamed. The client never gets it, and neither Observe nor Audit learns of the request.
 // Each kind is made and answered in the file of its job.
 
 package proxy
@@ -14,11 +14,11 @@ const (
 
 	// These pause the client's request at the front, and the later ones, until their response has arrived.
 	topicLookup  // topics_lookup.go: Metadata, for the names of the topic ids in that request
-	linkQuestion // chain_question.go: what a Handler or the edits need to know; later Handlers see it too
+	linkQuestion // chain_question.go: what Permit or the edits need to know; the links after the asking one see it and its response
 	brokerLookup // login_guest.go: Metadata, for the address of the broker that the client means
 	loginCheck   // login.go: ApiVersions, which a broker refuses until the client's login is complete
 
-	// The connection writes these itself, outside the stages of a request.
+	// The connection writes these itself, outside the stages of a request. It reads no request meanwhile, so they need no pause.
 	renewal      // login_account.go: a step of a new login of the proxy's account; it overtakes requests that aren't written yet
 	confirmation // repair_enlarged.go: the last request, whose response shows that batches with acks 0 were accepted
 )
@@ -34,7 +34,7 @@ func newOwnRequest(kind ownKind, frame []byte) ownRequest {
 	return ownRequest{entry{head: headOf(frame), rule: served | wholeResponse | unobserved, own: kind}, frame}
 }
 
-// sendOwn sends the broker a request of the proxy, and pauses the client's until resume is called.
+// sendOwn sends the broker a request of the proxy, and pauses the client's until the response is taken.
 func (q *clientFrame) sendOwn(b *batch, r ownRequest) bool {
 	s := q.session
 	b.insert(r.frame)
@@ -43,7 +43,8 @@ func (q *clientFrame) sendOwn(b *batch, r ownRequest) bool {
 	return q.stop(wait)
 }
 
-// dispatch passes a response to the job that has asked for it. The path of most own responses ends there.
+// dispatch passes a response to the job that has asked for it. It returns true if the response goes on to the edits
+// and the chain, as do those to a client's request and to a link's question.
 func (a *brokerFrame) dispatch(b *batch) bool {
 	a.session.responses.Begin(^int(a.key()), len(a.frame))
 	switch a.own {
@@ -60,7 +61,7 @@ func (a *brokerFrame) dispatch(b *batch) bool {
 	case confirmation:
 		return a.takeConfirmation(b)
 	}
-	if a.rule.has(token) {
+	if a.rule.has(token) { // the client's bare SASL token
 		return a.takeToken(b)
 	}
 	return a.learnTopics()
