@@ -28,7 +28,7 @@ func TestAskingAboutSuspectsWhileABrokerIsForgotten(t *testing.T) {
 				t.Errorf("panic: %v", cause)
 			}
 		}()
-		for range 100_000 {
+		for range 2_000_000 {
 			x.askAboutSuspects()
 		}
 	})
