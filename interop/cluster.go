@@ -159,7 +159,7 @@ func (c *cluster) config(n int) string { return filepath.Join(c.home(n), "server
 
 // java is a Java program with a small heap and a quick start.
 func java(ctx context.Context, here, classpath string, args ...string) *exec.Cmd {
-	common := []string{"-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dlog4j2.configurationFile=" + filepath.Join(here, "log4j2.properties"), "-cp", classpath}
+	common := []string{"--enable-native-access=ALL-UNNAMED", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dlog4j2.configurationFile=" + filepath.Join(here, "log4j2.properties"), "-cp", classpath}
 	return exec.CommandContext(ctx, "java", append(common, args...)...)
 }
 

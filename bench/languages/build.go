@@ -148,7 +148,7 @@ func (b *builder) compileJava(classes string, sources ...string) ([]string, erro
 	}
 	// The serial collector takes the least CPU time. The thresholds are a tenth of the defaults:
 	// a tenth of the warm-up is enough.
-	return []string{"java", "-XX:+UseSerialGC", "-Xmn256m", "-Xmx512m",
+	return []string{"java", "--enable-native-access=ALL-UNNAMED", "-XX:+UseSerialGC", "-Xmn256m", "-Xmx512m",
 		"-XX:Tier4InvocationThreshold=500", "-XX:Tier4MinInvocationThreshold=60", "-XX:Tier4CompileThreshold=1500", "-XX:Tier4BackEdgeThreshold=4000",
 		"-cp", classes + string(os.PathListSeparator) + path}, nil
 }

@@ -15,7 +15,7 @@ out=$work/staged/testdata/vectors
 mkdir -p "$out" "$work/staged/fastcodec/testdata" "$root"
 
 run() { # run RELEASE PROGRAM ARGUMENT...
-  java -Xmx2g -XX:TieredStopAtLevel=1 -cp "$work/$1:$(<"$work/$1.classpath")" "${@:2}"
+  java --enable-native-access=ALL-UNNAMED -Xmx2g -XX:TieredStopAtLevel=1 -cp "$work/$1:$(<"$work/$1.classpath")" "${@:2}"
 }
 
 merge() { # merge NAME
