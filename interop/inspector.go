@@ -19,6 +19,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 	"github.com/kafkawire/kafkawire/interop/certs"
 )
 
@@ -63,8 +64,11 @@ func startInspector(folder string, hidden ...string) (*inspector, error) {
 			h.HandleResponse(key, x.response)
 		}
 	}
+	// The proxy that is inspected has already replaced the brokers' addresses.
+	o := proxy.Options{Handler: &h}
+	o.Edits.Endpoints.Response = func(e rewrite.Endpoint) ([]byte, int32) { return e.Host, e.Port }
 	var err error
-	if x.proxy, err = proxy.New(proxy.Options{Handler: &h}); err != nil {
+	if x.proxy, err = proxy.New(o); err != nil {
 		return nil, err
 	}
 	last := lastPort
