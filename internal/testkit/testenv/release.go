@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// newestKnownGo is the newest release of Go with which all tests have passed. CONTRIBUTING.md says
-// when to raise it.
+// newestKnownGo is the newest release of Go with which all tests have passed. Raise it once
+// ".ci/run test newest" passes.
 const newestKnownGo = "go1.27"
 
 // NeedKnownGo skips a test on a Go after newestKnownGo. choice names the undocumented behavior of
@@ -16,7 +16,7 @@ const newestKnownGo = "go1.27"
 func NeedKnownGo(t testing.TB, choice string) {
 	t.Helper()
 	if isLaterGo(runtime.Version(), newestKnownGo) {
-		t.Skipf("depends on %s, which was checked only up to %s; see CONTRIBUTING.md", choice, newestKnownGo)
+		t.Skipf("depends on %s, which was checked only up to %s; see newestKnownGo in internal/testkit/testenv", choice, newestKnownGo)
 	}
 }
 
