@@ -13,7 +13,11 @@ import (
 func answerLarge(s *TunedServer, n int, topics ...string) {
 	var req describequorum.RequestData
 	for i := range n {
-		req.AddPartition([]byte(topics[i%len(topics)]), 0)
+		topic := []byte(topics[i%len(topics)])
+		if len(topics) > 1 {
+			req.Topics = append(req.Topics, describequorum.RequestTopicData{Topic: topic})
+		}
+		req.AddPartition(topic, 0)
 	}
 	request := must(fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: fastcodec.DescribeQuorum}, &req))
 	var out fastcodec.Encoder

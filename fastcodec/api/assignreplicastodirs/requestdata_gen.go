@@ -38,28 +38,82 @@ type RequestDirectoryData struct {
 	Topics []RequestTopicData
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
+
+	table []encode.NestedTopics // see encode.Nested
 }
 
 // NewRequestDirectoryData returns a RequestDirectoryData with Kafka's defaults.
 func NewRequestDirectoryData() RequestDirectoryData { return RequestDirectoryData{} }
 
-// AddPartition appends the result of [NewRequestPartitionData], and a RequestTopicData
-// before it unless the last one is of the same topic. The result is valid until the next
-// call. Like append, it uses the spare capacity of an array that you assigned.
+// AddPartition appends the result of [NewRequestPartitionData] to its topic. If x lacks
+// the topic, it appends a RequestTopicData first. The result is valid until the next
+// call. Rename or replace topics only after the last call. Like append, it can use the
+// spare capacity of an array that you assigned. For any topic but the last, it first
+// makes sure that no other topic has its partitions there.
 //
 // It allocates when an array is full, also after the message's Reset. To avoid that,
 // fill the arrays with arena.Append.
 func (x *RequestDirectoryData) AddPartition(id fastcodec.UUID, partition int32) *RequestPartitionData {
-	if t := x.Topics; len(t) == 0 || t[len(t)-1].TopicID != id {
-		x.Topics = append(t, NewRequestTopicData())
-		next := &x.Topics[len(t)]
-		next.TopicID = id
+	i := len(x.Topics) - 1
+	if i < 0 || x.Topics[i].TopicID != id {
+		if i++; i > 0 {
+			i = x.findTopic(id)
+		}
+		if i == len(x.Topics) {
+			x.Topics = append(x.Topics, NewRequestTopicData())
+			x.Topics[i].TopicID = id
+		} else if t := x.revisit(i); len(t.Partitions) == cap(t.Partitions) {
+			t.Partitions = encode.Grow(nil, t.Partitions)
+			t.markVacant()
+		}
 	}
-	t := &x.Topics[len(x.Topics)-1]
+	t := &x.Topics[i]
 	t.Partitions = append(t.Partitions, NewRequestPartitionData())
 	p := &t.Partitions[len(t.Partitions)-1]
 	p.Partition = partition
 	return p
+}
+
+func (x *RequestDirectoryData) findTopic(id fastcodec.UUID) int {
+	if len(x.Topics) > encode.FewTopics {
+		table := encode.Nested(&x.table, &x.Topics[0])
+		return table.Find(nil, id, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
+			return nil, x.Topics[i].TopicID
+		})
+	}
+	x.table = nil
+	all := x.Topics
+	for i := range all {
+		if t := &all[i]; t.TopicID == id {
+			return i
+		}
+	}
+	return len(all)
+}
+
+func (x *RequestDirectoryData) revisit(i int) *RequestTopicData {
+	all := x.Topics
+	t := &all[i]
+	n := len(t.Partitions)
+	spare := t.Partitions[n:cap(t.Partitions)]
+	if len(spare) == 0 || spare[0].Partition == encode.Vacant || i == len(all)-1 {
+		return t
+	}
+	free := len(all) <= encode.FewTopics || len(all) <= n && spare[len(spare)-1].Partition == encode.Vacant
+	for j := 0; free && j < len(all); j++ {
+		free = j == i || !encode.ShareMemory(spare, all[j].Partitions)
+	}
+	if !free {
+		t.Partitions = t.Partitions[:n:n]
+	}
+	return t
+}
+
+func (t *RequestTopicData) markVacant() {
+	spare := t.Partitions[len(t.Partitions):cap(t.Partitions)]
+	for i := range spare {
+		spare[i].Partition = encode.Vacant
+	}
 }
 
 // RequestTopicData is a RequestTopic to write. Its zero value equals the result of
@@ -301,6 +355,7 @@ func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 }
 
 func (d *RequestDirectoryData) fill(v RequestDirectory, mem *memoryRequest) {
+	d.table = nil
 	d.ID = v.ID()
 	d.Topics = encode.Take(&mem.slabRequestTopic, v.Topics().Len())
 	for i := range d.Topics {

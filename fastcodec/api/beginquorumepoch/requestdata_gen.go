@@ -32,33 +32,39 @@ type RequestData struct {
 // NewRequestData returns a RequestData with Kafka's defaults.
 func NewRequestData() RequestData { return RequestData{VoterID: -1} }
 
-// AddPartition appends the result of [NewRequestPartitionData], and a RequestTopicData
-// before it unless the last one is of the same topic. The result is valid until the next
-// call. It keeps the slice topic, so leave that unchanged until x is written. Like
-// append, it uses the spare capacity of an array that you assigned. After AddPartitionOf
-// and until the next Reset, CopyTo or BorrowTo, it finds its topic anywhere in x.
+// AddPartition appends the result of [NewRequestPartitionData] to its topic. If x lacks
+// the topic, it appends a RequestTopicData first. The result is valid until the next
+// call. It keeps the slice topic, so leave that unchanged until x is written. Rename or
+// replace topics only after the last call. Like append, it can use the spare capacity of
+// an array that you assigned. For any topic but the last, it first makes sure that no
+// other topic has its partitions there.
 //
-// To set other fields of a topic, append it to Topics just before its partitions:
-// AddPartition fills it if given the same topic.
+// To set other fields of a topic, or to list it twice, append it to Topics just before
+// its partitions: AddPartition fills it if given the same topic.
 //
 // After Reset, BorrowTo or AddPartitionOf, it reuses the memory of x. In a new struct or
-// after CopyTo, it allocates arrays that you may keep.
+// after CopyTo, it allocates arrays that you may keep. In a message of more than about
+// 50,000 partitions, adding to a topic that isn't the last can allocate too.
 func (x *RequestData) AddPartition(topic []byte, partition int32) *RequestPartitionData {
 	var t *RequestTopicData
 	mem, n := encode.Hidden(x.mem), len(x.Topics)
-	if n > 0 && (mem == nil || mem.owner == x && !mem.common.Copied) {
+	if n > 0 && (mem == nil || mem.owner == x && (!mem.common.Copied || mem.common.Shared)) {
 		t = &x.Topics[n-1]
 	}
 	if t == nil || !(encode.Identical(t.Topic, topic)) {
-		if t == nil || mem == nil || mem.topics.Keys != 0 || n == cap(x.Topics) {
+		if t == nil || mem == nil || mem.common.Copied || n == cap(x.Topics) {
 			t = x.topicFor(topic)
 		} else if !encode.Equal(t.Topic, topic) {
-			room := encode.Reserve(&mem.slabRequestPartition, min(len(t.Partitions), len(x.Topics[max(n-2, 0)].Partitions)))
-			mem.topics.Count(cap(room))
-			x.Topics = x.Topics[:n+1]
-			t = &x.Topics[n]
-			*t = RequestTopicData{}
-			t.Topic, t.Partitions = topic, room
+			if i := x.findTopic(mem, false, topic); i < n {
+				t = x.revisit(i)
+			} else {
+				room := encode.Reserve(&mem.slabRequestPartition, min(len(t.Partitions), len(x.Topics[max(n-2, 0)].Partitions)))
+				mem.topics.Count(cap(room))
+				x.Topics = x.Topics[:n+1]
+				t = &x.Topics[n]
+				*t = RequestTopicData{}
+				t.Topic, t.Partitions = topic, room
+			}
 		}
 	}
 	if len(t.Partitions) == cap(t.Partitions) {
@@ -97,14 +103,11 @@ func (x *RequestData) topicFor(topic []byte) *RequestTopicData {
 	}
 	i := len(x.Topics) - 1
 	if i < 0 || !encode.Equal(x.Topics[i].Topic, topic) {
-		if i++; mem != nil && mem.topics.Keys != 0 {
-			mem.topics.From(nil)
-			i = x.findTopic(mem, topic)
+		if i = x.findTopic(mem, false, topic); i < len(x.Topics) {
+			return x.revisit(i)
 		}
-		if i == len(x.Topics) {
-			next := x.addTopic()
-			next.Topic = topic
-		}
+		next := x.addTopic()
+		next.Topic = topic
 	}
 	return &x.Topics[i]
 }
@@ -112,8 +115,9 @@ func (x *RequestData) topicFor(topic []byte) *RequestTopicData {
 // AddPartitionOf appends a parsed partition to its topic, with all fields and unknown
 // tags. If x lacks the topic, it is added in the same way. Strings, bytes and records
 // alias the body of v: leave it unchanged until x is written. Rename or replace topics
-// only after the last call. The result is valid until the next call. Like append, it
-// uses the spare capacity of an array that you assigned.
+// only after the last call. The result is valid until the next call. Like append, it can
+// use the spare capacity of an array that you assigned. For any topic but the last, it
+// first makes sure that no other topic has its partitions there.
 //
 // Begin with Reset or BorrowTo. If you add partitions after CopyTo, the next Reset,
 // CopyTo or BorrowTo allocates.
@@ -151,15 +155,13 @@ func (x *RequestData) topicOf(v RequestTopic) (*RequestTopicData, *memoryRequest
 		mem.topics.Merge(body, 1)
 	}
 	i, topic := 0, v.Topic()
-	if len(x.Topics) > encode.FewTopics {
-		i = x.findTopic(mem, topic)
+	if len(x.Topics) > 0 {
+		i = x.findTopic(mem, true, topic)
 	} else {
-		for mem.topics.Forget(); i < len(x.Topics) && !encode.Equal(x.Topics[i].Topic, topic); {
-			i++
-		}
+		mem.topics.Forget()
 	}
 	if mem.topics.Last = i; i < len(x.Topics) {
-		return &x.Topics[i], mem
+		return x.revisit(i), mem
 	}
 	d := x.addTopic()
 	d.Topic = topic
@@ -170,19 +172,42 @@ func (x *RequestData) topicOf(v RequestTopic) (*RequestTopicData, *memoryRequest
 		}
 	}
 	d.Partitions = encode.Take(&mem.slabRequestPartition, min(v.Partitions().Len(), 6))[:0]
+	if i >= encode.FewTopics {
+		d.markVacant() // so that the next message of a merge can use the room
+	}
 	return d, mem
 }
 
-//go:noinline
-func (x *RequestData) findTopic(mem *memoryRequest, topic []byte) int {
-	return mem.topics.Find(topic, fastcodec.UUID{}, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
-		return x.Topics[i].Topic, fastcodec.UUID{}
-	})
+func (x *RequestData) findTopic(mem *memoryRequest, parsed bool, topic []byte) int {
+	if len(x.Topics) > encode.FewTopics {
+		if mem == nil {
+			mem = x.resetMemory()
+			mem.common.KeepArrays()
+		} else if !parsed {
+			mem.topics.From(nil)
+		}
+		return mem.topics.Find(topic, fastcodec.UUID{}, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
+			return x.Topics[i].Topic, fastcodec.UUID{}
+		})
+	}
+	if mem != nil {
+		mem.topics.Forget()
+	}
+	all := x.Topics
+	for i := range all {
+		if t := &all[i]; len(t.Topic) == len(topic) && encode.Equal(t.Topic, topic) {
+			return i
+		}
+	}
+	return len(all)
 }
 
 func (x *RequestData) grow(t *RequestTopicData) {
 	mem, n := encode.Hidden(x.mem), len(x.Topics)
+	earlier := n > 1 && t != &x.Topics[n-1]
 	switch {
+	case earlier && mem != nil && !mem.common.Parsed && mem.topics.IsHuge():
+		t.Partitions = encode.Grow(nil, t.Partitions)
 	case mem != nil && !mem.common.Copied:
 		t.Partitions = encode.Grow(&mem.slabRequestPartition, t.Partitions)
 		if mem.topics.Due(cap(t.Partitions)/4, n) { // on average, half of the new half gets used
@@ -192,6 +217,9 @@ func (x *RequestData) grow(t *RequestTopicData) {
 		t.Partitions = encode.Make[RequestPartitionData](min(len(x.Topics[n-2].Partitions), len(x.Topics[n-3].Partitions)))
 	default:
 		t.Partitions = encode.Grow(nil, t.Partitions)
+	}
+	if earlier {
+		t.markVacant()
 	}
 }
 
@@ -235,6 +263,31 @@ func (x *RequestData) addTopic() *RequestTopicData {
 	t := &x.Topics[n]
 	*t = RequestTopicData{}
 	return t
+}
+
+func (x *RequestData) revisit(i int) *RequestTopicData {
+	all := x.Topics
+	t := &all[i]
+	n := len(t.Partitions)
+	spare := t.Partitions[n:cap(t.Partitions)]
+	if len(spare) == 0 || spare[0].Partition == encode.Vacant || i == len(all)-1 {
+		return t
+	}
+	free := len(all) <= encode.FewTopics || len(all) <= n && spare[len(spare)-1].Partition == encode.Vacant
+	for j := 0; free && j < len(all); j++ {
+		free = j == i || !encode.ShareMemory(spare, all[j].Partitions)
+	}
+	if !free {
+		t.Partitions = t.Partitions[:n:n]
+	}
+	return t
+}
+
+func (t *RequestTopicData) markVacant() {
+	spare := t.Partitions[len(t.Partitions):cap(t.Partitions)]
+	for i := range spare {
+		spare[i].Partition = encode.Vacant
+	}
 }
 
 // RequestTopicData is a RequestTopic to write. Its zero value equals the result of
@@ -542,6 +595,7 @@ func (x *RequestData) Reset() {
 		mem = x.resetMemory()
 	} else {
 		mem.topics.Waste = encode.Waste{}
+		mem.topics.Forget()
 		clear(mem.slabRequestTopic.Used)
 		if mem.slabRequestTopic.Large != nil {
 			encode.Park(&mem.slabRequestTopic, &mem.common)

@@ -27,34 +27,39 @@ func NewConsumerGroupPartitionMetadataValueData() ConsumerGroupPartitionMetadata
 }
 
 // AddPartition appends the result of
-// [NewConsumerGroupPartitionMetadataValuePartitionData], and a
-// ConsumerGroupPartitionMetadataValueTopicData before it unless the last one is of the
-// same topic. The result is valid until the next call. It keeps the slice topic, so
-// leave that unchanged until x is written. Like append, it uses the spare capacity of an
-// array that you assigned. After AddPartitionOf and until the next Reset, CopyTo or
-// BorrowTo, it finds its topic anywhere in x.
+// [NewConsumerGroupPartitionMetadataValuePartitionData] to its topic. If x lacks the
+// topic, it appends a ConsumerGroupPartitionMetadataValueTopicData first. The result is
+// valid until the next call. It keeps the slice topic, so leave that unchanged until x
+// is written. Rename or replace topics only after the last call. Like append, it can use
+// the spare capacity of an array that you assigned. For any topic but the last, it first
+// makes sure that no other topic has its partitions there.
 //
-// To set other fields of a topic, append it to Topics just before its partitions:
-// AddPartition fills it if given the same id and topic.
+// To set other fields of a topic, or to list it twice, append it to Topics just before
+// its partitions: AddPartition fills it if given the same id and topic.
 //
 // After Reset, BorrowTo or AddPartitionOf, it reuses the memory of x. In a new struct or
-// after CopyTo, it allocates arrays that you may keep.
+// after CopyTo, it allocates arrays that you may keep. In a message of more than about
+// 50,000 partitions, adding to a topic that isn't the last can allocate too.
 func (x *ConsumerGroupPartitionMetadataValueData) AddPartition(id fastcodec.UUID, topic []byte, partition int32) *ConsumerGroupPartitionMetadataValuePartitionData {
 	var t *ConsumerGroupPartitionMetadataValueTopicData
 	mem, n := encode.Hidden(x.mem), len(x.Topics)
-	if n > 0 && (mem == nil || mem.owner == x && !mem.common.Copied) {
+	if n > 0 && (mem == nil || mem.owner == x && (!mem.common.Copied || mem.common.Shared)) {
 		t = &x.Topics[n-1]
 	}
 	if t == nil || !(t.TopicID == id && encode.Identical(t.Topic, topic)) {
-		if t == nil || mem == nil || mem.topics.Keys != 0 || n == cap(x.Topics) {
+		if t == nil || mem == nil || mem.common.Copied || n == cap(x.Topics) {
 			t = x.topicFor(id, topic)
 		} else if t.TopicID != id || !encode.Equal(t.Topic, topic) {
-			room := encode.Reserve(&mem.slabConsumerGroupPartitionMetadataValuePartition, min(len(t.Partitions), len(x.Topics[max(n-2, 0)].Partitions)))
-			mem.topics.Count(cap(room))
-			x.Topics = x.Topics[:n+1]
-			t = &x.Topics[n]
-			*t = ConsumerGroupPartitionMetadataValueTopicData{}
-			t.TopicID, t.Topic, t.Partitions = id, topic, room
+			if i := x.findTopic(mem, false, id, topic); i < n {
+				t = x.revisit(i)
+			} else {
+				room := encode.Reserve(&mem.slabConsumerGroupPartitionMetadataValuePartition, min(len(t.Partitions), len(x.Topics[max(n-2, 0)].Partitions)))
+				mem.topics.Count(cap(room))
+				x.Topics = x.Topics[:n+1]
+				t = &x.Topics[n]
+				*t = ConsumerGroupPartitionMetadataValueTopicData{}
+				t.TopicID, t.Topic, t.Partitions = id, topic, room
+			}
 		}
 	}
 	if len(t.Partitions) == cap(t.Partitions) {
@@ -93,14 +98,11 @@ func (x *ConsumerGroupPartitionMetadataValueData) topicFor(id fastcodec.UUID, to
 	}
 	i := len(x.Topics) - 1
 	if i < 0 || x.Topics[i].TopicID != id || !encode.Equal(x.Topics[i].Topic, topic) {
-		if i++; mem != nil && mem.topics.Keys != 0 {
-			mem.topics.From(nil)
-			i = x.findTopic(mem, id, topic)
+		if i = x.findTopic(mem, false, id, topic); i < len(x.Topics) {
+			return x.revisit(i)
 		}
-		if i == len(x.Topics) {
-			next := x.addTopic()
-			next.TopicID, next.Topic = id, topic
-		}
+		next := x.addTopic()
+		next.TopicID, next.Topic = id, topic
 	}
 	return &x.Topics[i]
 }
@@ -108,8 +110,9 @@ func (x *ConsumerGroupPartitionMetadataValueData) topicFor(id fastcodec.UUID, to
 // AddPartitionOf appends a parsed partition to its topic, with all fields and unknown
 // tags. If x lacks the topic, it is added in the same way. Strings, bytes and records
 // alias the body of v: leave it unchanged until x is written. Rename or replace topics
-// only after the last call. The result is valid until the next call. Like append, it
-// uses the spare capacity of an array that you assigned.
+// only after the last call. The result is valid until the next call. Like append, it can
+// use the spare capacity of an array that you assigned. For any topic but the last, it
+// first makes sure that no other topic has its partitions there.
 //
 // Begin with Reset or BorrowTo. If you add partitions after CopyTo, the next Reset,
 // CopyTo or BorrowTo allocates.
@@ -162,15 +165,13 @@ func (x *ConsumerGroupPartitionMetadataValueData) topicOf(v ConsumerGroupPartiti
 		mem.topics.Merge(body, 3)
 	}
 	i, id, topic := 0, v.TopicID(), v.Topic()
-	if len(x.Topics) > encode.FewTopics {
-		i = x.findTopic(mem, id, topic)
+	if len(x.Topics) > 0 {
+		i = x.findTopic(mem, true, id, topic)
 	} else {
-		for mem.topics.Forget(); i < len(x.Topics) && !mem.topics.Keys.Same(topic, id, x.Topics[i].Topic, x.Topics[i].TopicID); {
-			i++
-		}
+		mem.topics.Forget()
 	}
 	if mem.topics.Last = i; i < len(x.Topics) {
-		return &x.Topics[i], mem
+		return x.revisit(i), mem
 	}
 	d := x.addTopic()
 	d.TopicID, d.Topic = id, topic
@@ -182,19 +183,52 @@ func (x *ConsumerGroupPartitionMetadataValueData) topicOf(v ConsumerGroupPartiti
 		}
 	}
 	d.Partitions = encode.Take(&mem.slabConsumerGroupPartitionMetadataValuePartition, min(v.Partitions().Len(), 6))[:0]
+	if i >= encode.FewTopics {
+		d.markVacant() // so that the next message of a merge can use the room
+	}
 	return d, mem
 }
 
-//go:noinline
-func (x *ConsumerGroupPartitionMetadataValueData) findTopic(mem *memoryConsumerGroupPartitionMetadataValue, id fastcodec.UUID, topic []byte) int {
-	return mem.topics.Find(topic, id, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
-		return x.Topics[i].Topic, x.Topics[i].TopicID
-	})
+func (x *ConsumerGroupPartitionMetadataValueData) findTopic(mem *memoryConsumerGroupPartitionMetadataValue, parsed bool, id fastcodec.UUID, topic []byte) int {
+	if len(x.Topics) > encode.FewTopics {
+		if mem == nil {
+			mem = x.resetMemory()
+			mem.common.KeepArrays()
+		} else if !parsed {
+			mem.topics.From(nil)
+		}
+		return mem.topics.Find(topic, id, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
+			return x.Topics[i].Topic, x.Topics[i].TopicID
+		})
+	}
+	var keys encode.Keys
+	if mem != nil {
+		keys = mem.topics.Keys
+		mem.topics.Forget()
+	}
+	all := x.Topics
+	if keys.ByID(topic, id) {
+		for i := range all {
+			if t := &all[i]; t.TopicID == id && (keys == encode.IDs || len(t.Topic) == len(topic) && encode.Equal(t.Topic, topic)) {
+				return i
+			}
+		}
+		return len(all)
+	}
+	for i := range all {
+		if t := &all[i]; len(t.Topic) == len(topic) && encode.Equal(t.Topic, topic) && (t.TopicID == id || keys == encode.Names && len(topic) > 0) {
+			return i
+		}
+	}
+	return len(all)
 }
 
 func (x *ConsumerGroupPartitionMetadataValueData) grow(t *ConsumerGroupPartitionMetadataValueTopicData) {
 	mem, n := encode.Hidden(x.mem), len(x.Topics)
+	earlier := n > 1 && t != &x.Topics[n-1]
 	switch {
+	case earlier && mem != nil && !mem.common.Parsed && mem.topics.IsHuge():
+		t.Partitions = encode.Grow(nil, t.Partitions)
 	case mem != nil && !mem.common.Copied:
 		t.Partitions = encode.Grow(&mem.slabConsumerGroupPartitionMetadataValuePartition, t.Partitions)
 		if mem.topics.Due(cap(t.Partitions)/4, n) { // on average, half of the new half gets used
@@ -204,6 +238,9 @@ func (x *ConsumerGroupPartitionMetadataValueData) grow(t *ConsumerGroupPartition
 		t.Partitions = encode.Make[ConsumerGroupPartitionMetadataValuePartitionData](min(len(x.Topics[n-2].Partitions), len(x.Topics[n-3].Partitions)))
 	default:
 		t.Partitions = encode.Grow(nil, t.Partitions)
+	}
+	if earlier {
+		t.markVacant()
 	}
 }
 
@@ -247,6 +284,31 @@ func (x *ConsumerGroupPartitionMetadataValueData) addTopic() *ConsumerGroupParti
 	t := &x.Topics[n]
 	*t = ConsumerGroupPartitionMetadataValueTopicData{}
 	return t
+}
+
+func (x *ConsumerGroupPartitionMetadataValueData) revisit(i int) *ConsumerGroupPartitionMetadataValueTopicData {
+	all := x.Topics
+	t := &all[i]
+	n := len(t.Partitions)
+	spare := t.Partitions[n:cap(t.Partitions)]
+	if len(spare) == 0 || spare[0].Partition == encode.Vacant || i == len(all)-1 {
+		return t
+	}
+	free := len(all) <= encode.FewTopics || len(all) <= n && spare[len(spare)-1].Partition == encode.Vacant
+	for j := 0; free && j < len(all); j++ {
+		free = j == i || !encode.ShareMemory(spare, all[j].Partitions)
+	}
+	if !free {
+		t.Partitions = t.Partitions[:n:n]
+	}
+	return t
+}
+
+func (t *ConsumerGroupPartitionMetadataValueTopicData) markVacant() {
+	spare := t.Partitions[len(t.Partitions):cap(t.Partitions)]
+	for i := range spare {
+		spare[i].Partition = encode.Vacant
+	}
 }
 
 // ConsumerGroupPartitionMetadataValueTopicData is a
@@ -407,6 +469,7 @@ func (x *ConsumerGroupPartitionMetadataValueData) Reset() {
 		mem = x.resetMemory()
 	} else {
 		mem.topics.Waste = encode.Waste{}
+		mem.topics.Forget()
 		clear(mem.slabConsumerGroupPartitionMetadataValueTopic.Used)
 		if mem.slabConsumerGroupPartitionMetadataValueTopic.Large != nil {
 			encode.Park(&mem.slabConsumerGroupPartitionMetadataValueTopic, &mem.common)
@@ -482,6 +545,7 @@ func (m *ConsumerGroupPartitionMetadataValue) BorrowTo(d *ConsumerGroupPartition
 }
 
 func (d *ConsumerGroupPartitionMetadataValueData) fill(v *ConsumerGroupPartitionMetadataValue, mem *memoryConsumerGroupPartitionMetadataValue) {
+	mem.topics.Keys = 3
 	d.Topics = encode.Take(&mem.slabConsumerGroupPartitionMetadataValueTopic, v.Topics().Len())
 	for i := range d.Topics {
 		d.Topics[i].fill(v.Topics().At(i), mem)

@@ -41,29 +41,100 @@ type ResponseGroupData struct {
 	ErrorMessage []byte `kafka:"ErrorMessage string null = null"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
+
+	table []encode.NestedTopics // see encode.Nested
 }
 
 // NewResponseGroupData returns a ResponseGroupData with Kafka's defaults.
 func NewResponseGroupData() ResponseGroupData { return ResponseGroupData{} }
 
-// AddPartition appends the result of [NewResponsePartitionData], and a ResponseTopicData
-// before it unless the last one is of the same topic. The result is valid until the next
-// call. It keeps the slice topic, so leave that unchanged until x is written. Like
-// append, it uses the spare capacity of an array that you assigned.
+// AddPartition appends the result of [NewResponsePartitionData] to its topic. If x lacks
+// the topic, it appends a ResponseTopicData first. The result is valid until the next
+// call. It keeps the slice topic, so leave that unchanged until x is written. Rename or
+// replace topics only after the last call. Like append, it can use the spare capacity of
+// an array that you assigned. For any topic but the last, it first makes sure that no
+// other topic has its partitions there.
 //
 // It allocates when an array is full, also after the message's Reset. To avoid that,
 // fill the arrays with arena.Append.
 func (x *ResponseGroupData) AddPartition(topic []byte, id fastcodec.UUID, partition int32) *ResponsePartitionData {
-	if t := x.Topics; len(t) == 0 || !encode.Equal(t[len(t)-1].Topic, topic) || t[len(t)-1].TopicID != id {
-		x.Topics = append(t, NewResponseTopicData())
-		next := &x.Topics[len(t)]
-		next.Topic, next.TopicID = topic, id
+	i := len(x.Topics) - 1
+	if i < 0 || !encode.Equal(x.Topics[i].Topic, topic) || x.Topics[i].TopicID != id {
+		if i++; i > 0 {
+			i = x.findTopic(topic, id)
+		}
+		if i == len(x.Topics) {
+			x.Topics = append(x.Topics, NewResponseTopicData())
+			x.Topics[i].Topic, x.Topics[i].TopicID = topic, id
+		} else if t := x.revisit(i); len(t.Partitions) == cap(t.Partitions) {
+			t.Partitions = encode.Grow(nil, t.Partitions)
+			t.markVacant()
+		}
 	}
-	t := &x.Topics[len(x.Topics)-1]
+	t := &x.Topics[i]
 	t.Partitions = append(t.Partitions, NewResponsePartitionData())
 	p := &t.Partitions[len(t.Partitions)-1]
 	p.Partition = partition
 	return p
+}
+
+func (x *ResponseGroupData) findTopic(topic []byte, id fastcodec.UUID) int {
+	if len(x.Topics) > encode.FewTopics {
+		table := encode.Nested(&x.table, &x.Topics[0])
+		if table.IsNew() {
+			for i := range x.Topics {
+				table.Keys |= encode.OnlyKey(x.Topics[i].Topic, x.Topics[i].TopicID)
+			}
+		}
+		return table.Find(topic, id, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
+			return x.Topics[i].Topic, x.Topics[i].TopicID
+		})
+	}
+	x.table = nil
+	var keys encode.Keys
+	for i := range x.Topics {
+		keys |= encode.OnlyKey(x.Topics[i].Topic, x.Topics[i].TopicID)
+	}
+	all := x.Topics
+	if keys.ByID(topic, id) {
+		for i := range all {
+			if t := &all[i]; t.TopicID == id && (keys == encode.IDs || len(t.Topic) == len(topic) && encode.Equal(t.Topic, topic)) {
+				return i
+			}
+		}
+		return len(all)
+	}
+	for i := range all {
+		if t := &all[i]; len(t.Topic) == len(topic) && encode.Equal(t.Topic, topic) && (t.TopicID == id || keys == encode.Names && len(topic) > 0) {
+			return i
+		}
+	}
+	return len(all)
+}
+
+func (x *ResponseGroupData) revisit(i int) *ResponseTopicData {
+	all := x.Topics
+	t := &all[i]
+	n := len(t.Partitions)
+	spare := t.Partitions[n:cap(t.Partitions)]
+	if len(spare) == 0 || spare[0].Partition == encode.Vacant || i == len(all)-1 {
+		return t
+	}
+	free := len(all) <= encode.FewTopics || len(all) <= n && spare[len(spare)-1].Partition == encode.Vacant
+	for j := 0; free && j < len(all); j++ {
+		free = j == i || !encode.ShareMemory(spare, all[j].Partitions)
+	}
+	if !free {
+		t.Partitions = t.Partitions[:n:n]
+	}
+	return t
+}
+
+func (t *ResponseTopicData) markVacant() {
+	spare := t.Partitions[len(t.Partitions):cap(t.Partitions)]
+	for i := range spare {
+		spare[i].Partition = encode.Vacant
+	}
 }
 
 // ResponseTopicData is a ResponseTopic to write. Its zero value equals the result of
@@ -374,6 +445,7 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 }
 
 func (d *ResponseGroupData) fill(v ResponseGroup, mem *memoryResponse) {
+	d.table = nil
 	d.GroupID = v.GroupID()
 	d.Topics = encode.Take(&mem.slabResponseTopic, v.Topics().Len())
 	for i := range d.Topics {

@@ -25,33 +25,38 @@ type RequestData struct {
 // NewRequestData returns a RequestData with Kafka's defaults.
 func NewRequestData() RequestData { return RequestData{} }
 
-// AddPartition appends the result of [NewRequestPartitionData], and a RequestTopicData
-// before it unless the last one is of the same topic. The result is valid until the next
-// call. Like append, it uses the spare capacity of an array that you assigned. After
-// AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it finds its topic
-// anywhere in x.
+// AddPartition appends the result of [NewRequestPartitionData] to its topic. If x lacks
+// the topic, it appends a RequestTopicData first. The result is valid until the next
+// call. Rename or replace topics only after the last call. Like append, it can use the
+// spare capacity of an array that you assigned. For any topic but the last, it first
+// makes sure that no other topic has its partitions there.
 //
-// To set other fields of a topic, append it to Topics just before its partitions:
-// AddPartition fills it if given the same id.
+// To set other fields of a topic, or to list it twice, append it to Topics just before
+// its partitions: AddPartition fills it if given the same id.
 //
 // After Reset, BorrowTo or AddPartitionOf, it reuses the memory of x. In a new struct or
-// after CopyTo, it allocates arrays that you may keep.
+// after CopyTo, it allocates arrays that you may keep. In a message of more than about
+// 50,000 partitions, adding to a topic that isn't the last can allocate too.
 func (x *RequestData) AddPartition(id fastcodec.UUID, partition int32) *RequestPartitionData {
 	var t *RequestTopicData
 	mem, n := encode.Hidden(x.mem), len(x.Topics)
-	if n > 0 && (mem == nil || mem.owner == x && !mem.common.Copied) {
+	if n > 0 && (mem == nil || mem.owner == x && (!mem.common.Copied || mem.common.Shared)) {
 		t = &x.Topics[n-1]
 	}
 	if t == nil || !(t.TopicID == id) {
-		if t == nil || mem == nil || mem.topics.Keys != 0 || n == cap(x.Topics) {
+		if t == nil || mem == nil || mem.common.Copied || n == cap(x.Topics) {
 			t = x.topicFor(id)
 		} else if t.TopicID != id {
-			room := encode.Reserve(&mem.slabRequestPartition, min(len(t.Partitions), len(x.Topics[max(n-2, 0)].Partitions)))
-			mem.topics.Count(cap(room))
-			x.Topics = x.Topics[:n+1]
-			t = &x.Topics[n]
-			*t = RequestTopicData{}
-			t.TopicID, t.Partitions = id, room
+			if i := x.findTopic(mem, false, id); i < n {
+				t = x.revisit(i)
+			} else {
+				room := encode.Reserve(&mem.slabRequestPartition, min(len(t.Partitions), len(x.Topics[max(n-2, 0)].Partitions)))
+				mem.topics.Count(cap(room))
+				x.Topics = x.Topics[:n+1]
+				t = &x.Topics[n]
+				*t = RequestTopicData{}
+				t.TopicID, t.Partitions = id, room
+			}
 		}
 	}
 	if len(t.Partitions) == cap(t.Partitions) {
@@ -90,14 +95,11 @@ func (x *RequestData) topicFor(id fastcodec.UUID) *RequestTopicData {
 	}
 	i := len(x.Topics) - 1
 	if i < 0 || x.Topics[i].TopicID != id {
-		if i++; mem != nil && mem.topics.Keys != 0 {
-			mem.topics.From(nil)
-			i = x.findTopic(mem, id)
+		if i = x.findTopic(mem, false, id); i < len(x.Topics) {
+			return x.revisit(i)
 		}
-		if i == len(x.Topics) {
-			next := x.addTopic()
-			next.TopicID = id
-		}
+		next := x.addTopic()
+		next.TopicID = id
 	}
 	return &x.Topics[i]
 }
@@ -105,8 +107,9 @@ func (x *RequestData) topicFor(id fastcodec.UUID) *RequestTopicData {
 // AddPartitionOf appends a parsed partition to its topic, with all fields and unknown
 // tags. If x lacks the topic, it is added in the same way. Strings, bytes and records
 // alias the body of v: leave it unchanged until x is written. Rename or replace topics
-// only after the last call. The result is valid until the next call. Like append, it
-// uses the spare capacity of an array that you assigned.
+// only after the last call. The result is valid until the next call. Like append, it can
+// use the spare capacity of an array that you assigned. For any topic but the last, it
+// first makes sure that no other topic has its partitions there.
 //
 // Begin with Reset or BorrowTo. If you add partitions after CopyTo, the next Reset,
 // CopyTo or BorrowTo allocates.
@@ -152,15 +155,13 @@ func (x *RequestData) topicOf(v RequestTopic) (*RequestTopicData, *memoryRequest
 		mem.topics.Merge(body, 2)
 	}
 	i, id := 0, v.TopicID()
-	if len(x.Topics) > encode.FewTopics {
-		i = x.findTopic(mem, id)
+	if len(x.Topics) > 0 {
+		i = x.findTopic(mem, true, id)
 	} else {
-		for mem.topics.Forget(); i < len(x.Topics) && x.Topics[i].TopicID != id; {
-			i++
-		}
+		mem.topics.Forget()
 	}
 	if mem.topics.Last = i; i < len(x.Topics) {
-		return &x.Topics[i], mem
+		return x.revisit(i), mem
 	}
 	d := x.addTopic()
 	d.TopicID = id
@@ -171,19 +172,42 @@ func (x *RequestData) topicOf(v RequestTopic) (*RequestTopicData, *memoryRequest
 		}
 	}
 	d.Partitions = encode.Take(&mem.slabRequestPartition, min(v.Partitions().Len(), 6))[:0]
+	if i >= encode.FewTopics {
+		d.markVacant() // so that the next message of a merge can use the room
+	}
 	return d, mem
 }
 
-//go:noinline
-func (x *RequestData) findTopic(mem *memoryRequest, id fastcodec.UUID) int {
-	return mem.topics.Find(nil, id, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
-		return nil, x.Topics[i].TopicID
-	})
+func (x *RequestData) findTopic(mem *memoryRequest, parsed bool, id fastcodec.UUID) int {
+	if len(x.Topics) > encode.FewTopics {
+		if mem == nil {
+			mem = x.resetMemory()
+			mem.common.KeepArrays()
+		} else if !parsed {
+			mem.topics.From(nil)
+		}
+		return mem.topics.Find(nil, id, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
+			return nil, x.Topics[i].TopicID
+		})
+	}
+	if mem != nil {
+		mem.topics.Forget()
+	}
+	all := x.Topics
+	for i := range all {
+		if t := &all[i]; t.TopicID == id {
+			return i
+		}
+	}
+	return len(all)
 }
 
 func (x *RequestData) grow(t *RequestTopicData) {
 	mem, n := encode.Hidden(x.mem), len(x.Topics)
+	earlier := n > 1 && t != &x.Topics[n-1]
 	switch {
+	case earlier && mem != nil && !mem.common.Parsed && mem.topics.IsHuge():
+		t.Partitions = encode.Grow(nil, t.Partitions)
 	case mem != nil && !mem.common.Copied:
 		t.Partitions = encode.Grow(&mem.slabRequestPartition, t.Partitions)
 		if mem.topics.Due(cap(t.Partitions)/4, n) { // on average, half of the new half gets used
@@ -193,6 +217,9 @@ func (x *RequestData) grow(t *RequestTopicData) {
 		t.Partitions = encode.Make[RequestPartitionData](min(len(x.Topics[n-2].Partitions), len(x.Topics[n-3].Partitions)))
 	default:
 		t.Partitions = encode.Grow(nil, t.Partitions)
+	}
+	if earlier {
+		t.markVacant()
 	}
 }
 
@@ -236,6 +263,31 @@ func (x *RequestData) addTopic() *RequestTopicData {
 	t := &x.Topics[n]
 	*t = RequestTopicData{}
 	return t
+}
+
+func (x *RequestData) revisit(i int) *RequestTopicData {
+	all := x.Topics
+	t := &all[i]
+	n := len(t.Partitions)
+	spare := t.Partitions[n:cap(t.Partitions)]
+	if len(spare) == 0 || spare[0].Partition == encode.Vacant || i == len(all)-1 {
+		return t
+	}
+	free := len(all) <= encode.FewTopics || len(all) <= n && spare[len(spare)-1].Partition == encode.Vacant
+	for j := 0; free && j < len(all); j++ {
+		free = j == i || !encode.ShareMemory(spare, all[j].Partitions)
+	}
+	if !free {
+		t.Partitions = t.Partitions[:n:n]
+	}
+	return t
+}
+
+func (t *RequestTopicData) markVacant() {
+	spare := t.Partitions[len(t.Partitions):cap(t.Partitions)]
+	for i := range spare {
+		spare[i].Partition = encode.Vacant
+	}
 }
 
 // RequestTopicData is a RequestTopic to write. Its zero value equals the result of
@@ -428,6 +480,7 @@ func (x *RequestData) Reset() {
 		mem = x.resetMemory()
 	} else {
 		mem.topics.Waste = encode.Waste{}
+		mem.topics.Forget()
 		clear(mem.slabRequestTopic.Used)
 		if mem.slabRequestTopic.Large != nil {
 			encode.Park(&mem.slabRequestTopic, &mem.common)

@@ -18,6 +18,13 @@ const (
 	freeTakes = 256
 )
 
+// hugeRoom is the room above which a struct is huge. Its slab then has up to four times as many elements.
+const hugeRoom = 1 << 16
+
+// IsHuge reports whether topics before the last must grow on the heap. Their arrays move when they grow,
+// and a slab would keep the old ones, which doubles the memory that a request can make a server need.
+func (w *Waste) IsHuge() bool { return w.room > hugeRoom }
+
 // Count counts room for n partitions.
 func (w *Waste) Count(n int) {
 	w.room += n
