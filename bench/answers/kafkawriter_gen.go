@@ -1191,31 +1191,31 @@ func (*metadataAnswer) MessageName() string { return "MetadataResponse" }
 // spare capacity of dst.
 func (x *metadataAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 	var b []byte // stays nil if a field can't be written
-	switch version {
-	case 0:
-		b = append_metadataAnswer_v0(dst, x)
-	case 1:
-		b = append_metadataAnswer_v1(dst, x)
-	case 2:
-		b = append_metadataAnswer_v2(dst, x)
-	case 3, 4:
-		b = append_metadataAnswer_v3(dst, x)
-	case 5, 6:
-		b = append_metadataAnswer_v5(dst, x)
-	case 7:
-		b = append_metadataAnswer_v7(dst, x)
-	case 8:
-		b = append_metadataAnswer_v8(dst, x)
-	case 9:
-		b = append_metadataAnswer_v9(dst, x)
-	case 10:
-		b = append_metadataAnswer_v10(dst, x)
-	case 11:
-		b = append_metadataAnswer_v11(dst, x)
-	case 12:
-		b = append_metadataAnswer_v12(dst, x)
-	case 13:
+	switch {
+	case version == 13:
 		b = append_metadataAnswer_v13(dst, x)
+	case version == 12:
+		b = append_metadataAnswer_v12(dst, x)
+	case version == 11:
+		b = append_metadataAnswer_v11(dst, x)
+	case version == 10:
+		b = append_metadataAnswer_v10(dst, x)
+	case version == 9:
+		b = append_metadataAnswer_v9(dst, x)
+	case version == 8:
+		b = append_metadataAnswer_v8(dst, x)
+	case version == 7:
+		b = append_metadataAnswer_v7(dst, x)
+	case version >= 5 && version <= 6:
+		b = append_metadataAnswer_v5(dst, x)
+	case version >= 3 && version <= 4:
+		b = append_metadataAnswer_v3(dst, x)
+	case version == 2:
+		b = append_metadataAnswer_v2(dst, x)
+	case version == 1:
+		b = append_metadataAnswer_v1(dst, x)
+	case version == 0:
+		b = append_metadataAnswer_v0(dst, x)
 	}
 	if b == nil {
 		return append_metadataAnswer_fallback(dst, x, version)
@@ -1226,6 +1226,7 @@ func (x *metadataAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendResponse with x as the body, but faster.
 // A local x stays on the stack.
 func (x *metadataAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	version := h.Version
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	head := dst[:len(dst)+stored]
 	if stored == 0 {
@@ -1238,36 +1239,36 @@ func (x *metadataAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData
 		}
 	}
 	var b []byte // stays nil if a field can't be written
-	switch h.Version {
-	case 0:
-		b = append_metadataAnswer_v0(head, x)
-	case 1:
-		b = append_metadataAnswer_v1(head, x)
-	case 2:
-		b = append_metadataAnswer_v2(head, x)
-	case 3, 4:
-		b = append_metadataAnswer_v3(head, x)
-	case 5, 6:
-		b = append_metadataAnswer_v5(head, x)
-	case 7:
-		b = append_metadataAnswer_v7(head, x)
-	case 8:
-		b = append_metadataAnswer_v8(head, x)
-	case 9:
-		b = append_metadataAnswer_v9(head, x)
-	case 10:
-		b = append_metadataAnswer_v10(head, x)
-	case 11:
-		b = append_metadataAnswer_v11(head, x)
-	case 12:
-		b = append_metadataAnswer_v12(head, x)
-	case 13:
+	switch {
+	case version == 13:
 		b = append_metadataAnswer_v13(head, x)
+	case version == 12:
+		b = append_metadataAnswer_v12(head, x)
+	case version == 11:
+		b = append_metadataAnswer_v11(head, x)
+	case version == 10:
+		b = append_metadataAnswer_v10(head, x)
+	case version == 9:
+		b = append_metadataAnswer_v9(head, x)
+	case version == 8:
+		b = append_metadataAnswer_v8(head, x)
+	case version == 7:
+		b = append_metadataAnswer_v7(head, x)
+	case version >= 5 && version <= 6:
+		b = append_metadataAnswer_v5(head, x)
+	case version >= 3 && version <= 4:
+		b = append_metadataAnswer_v3(head, x)
+	case version == 2:
+		b = append_metadataAnswer_v2(head, x)
+	case version == 1:
+		b = append_metadataAnswer_v1(head, x)
+	case version == 0:
+		b = append_metadataAnswer_v0(head, x)
 	}
 	if kwPutSize(b, len(dst)) {
 		return b, nil
 	}
-	b, err := x.AppendTo(head, h.Version)
+	b, err := x.AppendTo(head, version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -1666,167 +1667,107 @@ func (*produceAnswer) MessageName() string { return "ProduceResponse" }
 // it returns dst as it was, and an error that names the field. No slice in x may lie in the
 // spare capacity of dst.
 func (x *produceAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
-	switch version {
-	case 0:
+	switch {
+	case version == 13:
 		b := dst
-		end := len(b) + 150
+		end := len(b) + 57
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		v, o := (*[150]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-		o += 4
+		v, o := (*[57]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		v[o+0] = 2 // one element
+		o += 1
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
+			if len(x.Name) > 0 {
+				break
 			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
+			binary.BigEndian.PutUint64(v[o+0:], 0) // TopicID
+			binary.BigEndian.PutUint64(v[o+8:], 0) // TopicID
+			v[o+16] = 2                            // one element
+			o += 17
 			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
-				o += 14
-			}
-		}
-		b = b[:len(b)+o]
-		return b, nil
-	case 1:
-		b := dst
-		end := len(b) + 154
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[154]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-		o += 4
-		{
-			x := &x.Topics[0]
-			_ = x
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
-				o += 14
-			}
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		o += 4
-		b = b[:len(b)+o]
-		return b, nil
-	case 2, 3, 4:
-		b := dst
-		end := len(b) + 162
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[162]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-		o += 4
-		{
-			x := &x.Topics[0]
-			_ = x
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
-				binary.BigEndian.PutUint64(v[o+14:], 0xffffffffffffffff) // LogAppendTimeMs
-				o += 22
-			}
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		o += 4
-		b = b[:len(b)+o]
-		return b, nil
-	case 5, 6, 7:
-		b := dst
-		end := len(b) + 170
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[170]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-		o += 4
-		{
-			x := &x.Topics[0]
-			_ = x
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
 				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
 				binary.BigEndian.PutUint64(v[o+14:], 0xffffffffffffffff) // LogAppendTimeMs
 				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
-				o += 30
+				v[o+30] = 1 // RecordErrors is empty
+				v[o+31] = 0 // ErrorMessage is null
+				v[o+32] = 0 // no tagged fields
+				o += 33
 			}
 		}
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		o += 4
+		v[o+0] = 0                             // no tagged fields
+		binary.BigEndian.PutUint32(v[o+1:], 0) // ThrottleTimeMs
+		v[o+5] = 0                             // no tagged fields
+		o += 6
 		b = b[:len(b)+o]
 		return b, nil
-	case 8:
+	case version >= 9 && version <= 12:
+		b := dst
+		end := len(b) + 168
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[168]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		v[o+0] = 2 // one element
+		o += 1
+		{
+			x := xx
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 2 // one element
+			o += 1
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+14:], 0xffffffffffffffff) // LogAppendTimeMs
+				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
+				v[o+30] = 1 // RecordErrors is empty
+				v[o+31] = 0 // ErrorMessage is null
+				v[o+32] = 0 // no tagged fields
+				o += 33
+			}
+		}
+		v[o+0] = 0                             // no tagged fields
+		binary.BigEndian.PutUint32(v[o+1:], 0) // ThrottleTimeMs
+		v[o+5] = 0                             // no tagged fields
+		o += 6
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 8:
 		b := dst
 		end := len(b) + 176
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
 		v, o := (*[176]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
 		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
 			{
 				s := x.Name
@@ -1841,7 +1782,7 @@ func (x *produceAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
-				x := &x.Partitions[0]
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
@@ -1857,108 +1798,180 @@ func (x *produceAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		o += 4
 		b = b[:len(b)+o]
 		return b, nil
-	case 9, 10, 11, 12:
+	case version >= 5 && version <= 7:
 		b := dst
-		end := len(b) + 168
+		end := len(b) + 170
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		v, o := (*[168]byte)(b[len(b):end:end]), 0
-		v[o+0] = 2 // one element
-		o += 1
+		v, o := (*[170]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+		o += 4
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
 			{
 				s := x.Name
 				if len(s) > 126 {
 					break
 				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			v[o+0] = 2 // one element
-			o += 1
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
 			{
-				x := &x.Partitions[0]
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
 				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
 				binary.BigEndian.PutUint64(v[o+14:], 0xffffffffffffffff) // LogAppendTimeMs
 				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
-				v[o+30] = 1 // RecordErrors is empty
-				v[o+31] = 0 // ErrorMessage is null
-				v[o+32] = 0 // no tagged fields
-				o += 33
+				o += 30
 			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
 		}
 		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		v[o+4] = 0                             // no tagged fields
-		o += 5
+		o += 4
 		b = b[:len(b)+o]
 		return b, nil
-	case 13:
+	case version >= 2 && version <= 4:
 		b := dst
-		end := len(b) + 57
+		end := len(b) + 162
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		v, o := (*[57]byte)(b[len(b):end:end]), 0
-		v[o+0] = 2 // one element
-		o += 1
+		v, o := (*[162]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+		o += 4
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
-			if len(x.Name) > 0 {
-				break
-			}
-			binary.BigEndian.PutUint64(v[o+0:], 0) // TopicID
-			binary.BigEndian.PutUint64(v[o+8:], 0) // TopicID
-			v[o+16] = 2                            // one element
-			o += 17
 			{
-				x := &x.Partitions[0]
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
 				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
 				binary.BigEndian.PutUint64(v[o+14:], 0xffffffffffffffff) // LogAppendTimeMs
-				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
-				v[o+30] = 1 // RecordErrors is empty
-				v[o+31] = 0 // ErrorMessage is null
-				v[o+32] = 0 // no tagged fields
-				o += 33
+				o += 22
 			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
 		}
 		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		v[o+4] = 0                             // no tagged fields
-		o += 5
+		o += 4
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 1:
+		b := dst
+		end := len(b) + 154
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[154]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+		o += 4
+		{
+			x := xx
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
+				o += 14
+			}
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		o += 4
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 0:
+		b := dst
+		end := len(b) + 150
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[150]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+		o += 4
+		{
+			x := xx
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
+				o += 14
+			}
+		}
 		b = b[:len(b)+o]
 		return b, nil
 	}
 	var b []byte // stays nil if a field can't be written
-	switch version {
-	case 0:
-		b = append_produceAnswer_v0(dst, x)
-	case 1:
-		b = append_produceAnswer_v1(dst, x)
-	case 2, 3, 4:
-		b = append_produceAnswer_v2(dst, x)
-	case 5, 6, 7:
-		b = append_produceAnswer_v5(dst, x)
-	case 8:
-		b = append_produceAnswer_v8(dst, x)
-	case 9, 10, 11, 12:
-		b = append_produceAnswer_v9(dst, x)
-	case 13:
+	switch {
+	case version == 13:
 		b = append_produceAnswer_v13(dst, x)
+	case version >= 9 && version <= 12:
+		b = append_produceAnswer_v9(dst, x)
+	case version == 8:
+		b = append_produceAnswer_v8(dst, x)
+	case version >= 5 && version <= 7:
+		b = append_produceAnswer_v5(dst, x)
+	case version >= 2 && version <= 4:
+		b = append_produceAnswer_v2(dst, x)
+	case version == 1:
+		b = append_produceAnswer_v1(dst, x)
+	case version == 0:
+		b = append_produceAnswer_v0(dst, x)
 	}
 	if b == nil {
 		return append_produceAnswer_fallback(dst, x, version)
@@ -1969,225 +1982,18 @@ func (x *produceAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendResponse with x as the body, but faster.
 // A local x stays on the stack.
 func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	version := h.Version
 	stored := 0 // the header is written only once, since its fields may lie in dst
-	switch h.Version {
-	case 0:
+	switch {
+	case version == 13:
 		b := dst
-		end := len(b) + 158
+		end := len(b) + 66
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		v, o := (*[158]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
-		o += 8
-		stored = o
-		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-		o += 4
-		{
-			x := &x.Topics[0]
-			_ = x
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
-				o += 14
-			}
-		}
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 1:
-		b := dst
-		end := len(b) + 162
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[162]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
-		o += 8
-		stored = o
-		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-		o += 4
-		{
-			x := &x.Topics[0]
-			_ = x
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
-				o += 14
-			}
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		o += 4
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 2, 3, 4:
-		b := dst
-		end := len(b) + 170
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[170]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
-		o += 8
-		stored = o
-		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-		o += 4
-		{
-			x := &x.Topics[0]
-			_ = x
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
-				binary.BigEndian.PutUint64(v[o+14:], 0xffffffffffffffff) // LogAppendTimeMs
-				o += 22
-			}
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		o += 4
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 5, 6, 7:
-		b := dst
-		end := len(b) + 178
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[178]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
-		o += 8
-		stored = o
-		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-		o += 4
-		{
-			x := &x.Topics[0]
-			_ = x
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
-				binary.BigEndian.PutUint64(v[o+14:], 0xffffffffffffffff) // LogAppendTimeMs
-				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
-				o += 30
-			}
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		o += 4
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 8:
-		b := dst
-		end := len(b) + 184
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[184]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
-		o += 8
-		stored = o
-		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-		o += 4
-		{
-			x := &x.Topics[0]
-			_ = x
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
-				binary.BigEndian.PutUint64(v[o+14:], 0xffffffffffffffff) // LogAppendTimeMs
-				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
-				binary.BigEndian.PutUint32(v[o+30:], 0)      // RecordErrors is empty
-				binary.BigEndian.PutUint16(v[o+34:], 0xffff) // ErrorMessage is null
-				o += 36
-			}
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		o += 4
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 9, 10, 11, 12:
-		b := dst
-		end := len(b) + 177
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[177]byte)(b[len(b):end:end]), 0
+		v, o := (*[66]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
 		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		v[o+8] = 0 // no tagged fields in the header
 		o += 9
@@ -2195,7 +2001,53 @@ func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData)
 		v[o+0] = 2 // one element
 		o += 1
 		{
-			x := &x.Topics[0]
+			x := xx
+			_ = x
+			if len(x.Name) > 0 {
+				break
+			}
+			binary.BigEndian.PutUint64(v[o+0:], 0) // TopicID
+			binary.BigEndian.PutUint64(v[o+8:], 0) // TopicID
+			v[o+16] = 2                            // one element
+			o += 17
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+14:], 0xffffffffffffffff) // LogAppendTimeMs
+				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
+				v[o+30] = 1 // RecordErrors is empty
+				v[o+31] = 0 // ErrorMessage is null
+				v[o+32] = 0 // no tagged fields
+				o += 33
+			}
+		}
+		v[o+0] = 0                             // no tagged fields
+		binary.BigEndian.PutUint32(v[o+1:], 0) // ThrottleTimeMs
+		v[o+5] = 0                             // no tagged fields
+		o += 6
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
+		return b, nil
+	case version >= 9 && version <= 12:
+		b := dst
+		end := len(b) + 177
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[177]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		v[o+8] = 0 // no tagged fields in the header
+		o += 9
+		stored = o
+		v[o+0] = 2 // one element
+		o += 1
+		{
+			x := xx
 			_ = x
 			{
 				s := x.Name
@@ -2210,7 +2062,7 @@ func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData)
 			v[o+0] = 2 // one element
 			o += 1
 			{
-				x := &x.Partitions[0]
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
@@ -2222,59 +2074,233 @@ func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData)
 				v[o+32] = 0 // no tagged fields
 				o += 33
 			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
 		}
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		v[o+4] = 0                             // no tagged fields
-		o += 5
+		v[o+0] = 0                             // no tagged fields
+		binary.BigEndian.PutUint32(v[o+1:], 0) // ThrottleTimeMs
+		v[o+5] = 0                             // no tagged fields
+		o += 6
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
-	case 13:
+	case version == 8:
 		b := dst
-		end := len(b) + 66
+		end := len(b) + 184
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
-		v, o := (*[66]byte)(b[len(b):end:end]), 0
+		v, o := (*[184]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
 		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
-		v[o+8] = 0 // no tagged fields in the header
-		o += 9
+		o += 8
 		stored = o
-		v[o+0] = 2 // one element
-		o += 1
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+		o += 4
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
-			if len(x.Name) > 0 {
-				break
-			}
-			binary.BigEndian.PutUint64(v[o+0:], 0) // TopicID
-			binary.BigEndian.PutUint64(v[o+8:], 0) // TopicID
-			v[o+16] = 2                            // one element
-			o += 17
 			{
-				x := &x.Partitions[0]
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
 				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
 				binary.BigEndian.PutUint64(v[o+14:], 0xffffffffffffffff) // LogAppendTimeMs
 				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
-				v[o+30] = 1 // RecordErrors is empty
-				v[o+31] = 0 // ErrorMessage is null
-				v[o+32] = 0 // no tagged fields
-				o += 33
+				binary.BigEndian.PutUint32(v[o+30:], 0)      // RecordErrors is empty
+				binary.BigEndian.PutUint16(v[o+34:], 0xffff) // ErrorMessage is null
+				o += 36
 			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
 		}
 		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		v[o+4] = 0                             // no tagged fields
-		o += 5
+		o += 4
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case version >= 5 && version <= 7:
+		b := dst
+		end := len(b) + 178
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[178]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+		o += 4
+		{
+			x := xx
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+14:], 0xffffffffffffffff) // LogAppendTimeMs
+				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
+				o += 30
+			}
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		o += 4
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
+		return b, nil
+	case version >= 2 && version <= 4:
+		b := dst
+		end := len(b) + 170
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[170]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+		o += 4
+		{
+			x := xx
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+14:], 0xffffffffffffffff) // LogAppendTimeMs
+				o += 22
+			}
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		o += 4
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 1:
+		b := dst
+		end := len(b) + 162
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[162]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+		o += 4
+		{
+			x := xx
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
+				o += 14
+			}
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		o += 4
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 0:
+		b := dst
+		end := len(b) + 158
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[158]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+		o += 4
+		{
+			x := xx
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.Offset))
+				o += 14
+			}
+		}
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
 		return b, nil
 	}
 	head := dst[:len(dst)+stored]
@@ -2288,26 +2314,26 @@ func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData)
 		}
 	}
 	var b []byte // stays nil if a field can't be written
-	switch h.Version {
-	case 0:
-		b = append_produceAnswer_v0(head, x)
-	case 1:
-		b = append_produceAnswer_v1(head, x)
-	case 2, 3, 4:
-		b = append_produceAnswer_v2(head, x)
-	case 5, 6, 7:
-		b = append_produceAnswer_v5(head, x)
-	case 8:
-		b = append_produceAnswer_v8(head, x)
-	case 9, 10, 11, 12:
-		b = append_produceAnswer_v9(head, x)
-	case 13:
+	switch {
+	case version == 13:
 		b = append_produceAnswer_v13(head, x)
+	case version >= 9 && version <= 12:
+		b = append_produceAnswer_v9(head, x)
+	case version == 8:
+		b = append_produceAnswer_v8(head, x)
+	case version >= 5 && version <= 7:
+		b = append_produceAnswer_v5(head, x)
+	case version >= 2 && version <= 4:
+		b = append_produceAnswer_v2(head, x)
+	case version == 1:
+		b = append_produceAnswer_v1(head, x)
+	case version == 0:
+		b = append_produceAnswer_v0(head, x)
 	}
 	if kwPutSize(b, len(dst)) {
 		return b, nil
 	}
-	b, err := x.AppendTo(head, h.Version)
+	b, err := x.AppendTo(head, version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -2885,14 +2911,427 @@ func (*fetchAnswer) MessageName() string { return "FetchResponse" }
 // it returns dst as it was, and an error that names the field. No slice in x may lie in the
 // spare capacity of dst.
 func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
-	switch version {
-	case 0:
+	switch {
+	case version >= 13 && version <= 18:
+		b := dst
+		end := len(b) + 65
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[65]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		var w []byte
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0) // SessionID
+		v[o+10] = 2                            // one element
+		o += 11
+		{
+			x := xx
+			_ = x
+			if len(x.Name) > 0 {
+				break
+			}
+			binary.BigEndian.PutUint64(v[o+0:], 0) // TopicID
+			binary.BigEndian.PutUint64(v[o+8:], 0) // TopicID
+			v[o+16] = 2                            // one element
+			o += 17
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
+				v[o+30] = 1                                      // AbortedTransactions is empty
+				binary.BigEndian.PutUint32(v[o+31:], 0xffffffff) // PreferredReadReplica
+				o += 35
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					o += kwPutLength((*[2]byte)(v[o:]), len(s))
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+			}
+		}
+		b, w = kwExtend(b, 3)
+		w[0] = 0 // no tagged fields
+		w[1] = 0 // no tagged fields
+		w[2] = 0 // no tagged fields
+		return b, nil
+	case version == 12:
+		b := dst
+		end := len(b) + 176
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[176]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		var w []byte
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0) // SessionID
+		v[o+10] = 2                            // one element
+		o += 11
+		{
+			x := xx
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 2 // one element
+			o += 1
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
+				v[o+30] = 1                                      // AbortedTransactions is empty
+				binary.BigEndian.PutUint32(v[o+31:], 0xffffffff) // PreferredReadReplica
+				o += 35
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					o += kwPutLength((*[2]byte)(v[o:]), len(s))
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+			}
+		}
+		b, w = kwExtend(b, 3)
+		w[0] = 0 // no tagged fields
+		w[1] = 0 // no tagged fields
+		w[2] = 0 // no tagged fields
+		return b, nil
+	case version == 11:
+		b := dst
+		end := len(b) + 188
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[188]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0)  // SessionID
+		binary.BigEndian.PutUint32(v[o+10:], 1) // one element
+		o += 14
+		{
+			x := xx
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
+				binary.BigEndian.PutUint32(v[o+30:], 0)          // AbortedTransactions is empty
+				binary.BigEndian.PutUint32(v[o+34:], 0xffffffff) // PreferredReadReplica
+				o += 38
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+					o += 4
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+			}
+		}
+		return b, nil
+	case version >= 7 && version <= 10:
+		b := dst
+		end := len(b) + 184
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[184]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0)  // SessionID
+		binary.BigEndian.PutUint32(v[o+10:], 1) // one element
+		o += 14
+		{
+			x := xx
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
+				binary.BigEndian.PutUint32(v[o+30:], 0) // AbortedTransactions is empty
+				o += 34
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+					o += 4
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+			}
+		}
+		return b, nil
+	case version >= 5 && version <= 6:
+		b := dst
+		end := len(b) + 178
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[178]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		if (x.Code != 0) && !(func() bool {
+			for i := range x.Topics {
+				if x := &x.Topics[i]; !(x == nil) && (func() bool {
+					for i := range x.Partitions {
+						if x := &x.Partitions[i]; !(x == nil) && (x.Code != 0) {
+							return true
+						}
+					}
+					return false
+				}()) {
+					return true
+				}
+			}
+			return false
+		}()) {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
+		o += 8
+		{
+			x := xx
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
+				binary.BigEndian.PutUint32(v[o+30:], 0) // AbortedTransactions is empty
+				o += 34
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+					o += 4
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+			}
+		}
+		return b, nil
+	case version == 4:
+		b := dst
+		end := len(b) + 170
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[170]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		if (x.Code != 0) && !(func() bool {
+			for i := range x.Topics {
+				if x := &x.Topics[i]; !(x == nil) && (func() bool {
+					for i := range x.Partitions {
+						if x := &x.Partitions[i]; !(x == nil) && (x.Code != 0) {
+							return true
+						}
+					}
+					return false
+				}()) {
+					return true
+				}
+			}
+			return false
+		}()) {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
+		o += 8
+		{
+			x := xx
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint32(v[o+22:], 0) // AbortedTransactions is empty
+				o += 26
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+					o += 4
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+			}
+		}
+		return b, nil
+	case version >= 1 && version <= 3:
+		b := dst
+		end := len(b) + 158
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[158]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		if (x.Code != 0) && !(func() bool {
+			for i := range x.Topics {
+				if x := &x.Topics[i]; !(x == nil) && (func() bool {
+					for i := range x.Partitions {
+						if x := &x.Partitions[i]; !(x == nil) && (x.Code != 0) {
+							return true
+						}
+					}
+					return false
+				}()) {
+					return true
+				}
+			}
+			return false
+		}()) {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
+		o += 8
+		{
+			x := xx
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				o += 14
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+					o += 4
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+			}
+		}
+		return b, nil
+	case version == 0:
 		b := dst
 		end := len(b) + 154
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
 		v, o := (*[154]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
 		if (x.Code != 0) && !(func() bool {
 			for i := range x.Topics {
 				if x := &x.Topics[i]; !(x == nil) && (func() bool {
@@ -2913,7 +3352,7 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
 			{
 				s := x.Name
@@ -2928,413 +3367,44 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
-				x := &x.Partitions[0]
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
 				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
 				o += 14
-				if len(x.Records) > 16382 {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
-				o += 4
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-			}
-		}
-		return b, nil
-	case 1, 2, 3:
-		b := dst
-		end := len(b) + 158
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[158]byte)(b[len(b):end:end]), 0
-		if (x.Code != 0) && !(func() bool {
-			for i := range x.Topics {
-				if x := &x.Topics[i]; !(x == nil) && (func() bool {
-					for i := range x.Partitions {
-						if x := &x.Partitions[i]; !(x == nil) && (x.Code != 0) {
-							return true
-						}
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
 					}
-					return false
-				}()) {
-					return true
+					binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+					o += 4
+					b = b[:len(b)+o]
+					b = append(b, s...)
 				}
 			}
-			return false
-		}()) {
-			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
-		o += 8
-		{
-			x := &x.Topics[0]
-			_ = x
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
-				o += 14
-				if len(x.Records) > 16382 {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
-				o += 4
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-			}
-		}
-		return b, nil
-	case 4:
-		b := dst
-		end := len(b) + 170
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[170]byte)(b[len(b):end:end]), 0
-		if (x.Code != 0) && !(func() bool {
-			for i := range x.Topics {
-				if x := &x.Topics[i]; !(x == nil) && (func() bool {
-					for i := range x.Partitions {
-						if x := &x.Partitions[i]; !(x == nil) && (x.Code != 0) {
-							return true
-						}
-					}
-					return false
-				}()) {
-					return true
-				}
-			}
-			return false
-		}()) {
-			break
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
-		o += 8
-		{
-			x := &x.Topics[0]
-			_ = x
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
-				binary.BigEndian.PutUint32(v[o+22:], 0) // AbortedTransactions is empty
-				o += 26
-				if len(x.Records) > 16382 {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
-				o += 4
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-			}
-		}
-		return b, nil
-	case 5, 6:
-		b := dst
-		end := len(b) + 178
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[178]byte)(b[len(b):end:end]), 0
-		if (x.Code != 0) && !(func() bool {
-			for i := range x.Topics {
-				if x := &x.Topics[i]; !(x == nil) && (func() bool {
-					for i := range x.Partitions {
-						if x := &x.Partitions[i]; !(x == nil) && (x.Code != 0) {
-							return true
-						}
-					}
-					return false
-				}()) {
-					return true
-				}
-			}
-			return false
-		}()) {
-			break
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
-		o += 8
-		{
-			x := &x.Topics[0]
-			_ = x
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
-				binary.BigEndian.PutUint32(v[o+30:], 0) // AbortedTransactions is empty
-				o += 34
-				if len(x.Records) > 16382 {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
-				o += 4
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-			}
-		}
-		return b, nil
-	case 7, 8, 9, 10:
-		b := dst
-		end := len(b) + 184
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[184]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-		binary.BigEndian.PutUint32(v[o+6:], 0)  // SessionID
-		binary.BigEndian.PutUint32(v[o+10:], 1) // one element
-		o += 14
-		{
-			x := &x.Topics[0]
-			_ = x
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
-				binary.BigEndian.PutUint32(v[o+30:], 0) // AbortedTransactions is empty
-				o += 34
-				if len(x.Records) > 16382 {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
-				o += 4
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-			}
-		}
-		return b, nil
-	case 11:
-		b := dst
-		end := len(b) + 188
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[188]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-		binary.BigEndian.PutUint32(v[o+6:], 0)  // SessionID
-		binary.BigEndian.PutUint32(v[o+10:], 1) // one element
-		o += 14
-		{
-			x := &x.Topics[0]
-			_ = x
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
-				binary.BigEndian.PutUint32(v[o+30:], 0)          // AbortedTransactions is empty
-				binary.BigEndian.PutUint32(v[o+34:], 0xffffffff) // PreferredReadReplica
-				o += 38
-				if len(x.Records) > 16382 {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
-				o += 4
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-			}
-		}
-		return b, nil
-	case 12:
-		b := dst
-		end := len(b) + 176
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[176]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-		binary.BigEndian.PutUint32(v[o+6:], 0) // SessionID
-		v[o+10] = 2                            // one element
-		o += 11
-		{
-			x := &x.Topics[0]
-			_ = x
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			v[o+0] = 2 // one element
-			o += 1
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
-				v[o+30] = 1                                      // AbortedTransactions is empty
-				binary.BigEndian.PutUint32(v[o+31:], 0xffffffff) // PreferredReadReplica
-				o += 35
-				if len(x.Records) > 16382 {
-					break
-				}
-				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-				b = append(b, 0) // no tagged fields
-			}
-			b = append(b, 0) // no tagged fields
-		}
-		b = append(b, 0) // no tagged fields
-		return b, nil
-	case 13, 14, 15, 16, 17, 18:
-		b := dst
-		end := len(b) + 65
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[65]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-		binary.BigEndian.PutUint32(v[o+6:], 0) // SessionID
-		v[o+10] = 2                            // one element
-		o += 11
-		{
-			x := &x.Topics[0]
-			_ = x
-			if len(x.Name) > 0 {
-				break
-			}
-			binary.BigEndian.PutUint64(v[o+0:], 0) // TopicID
-			binary.BigEndian.PutUint64(v[o+8:], 0) // TopicID
-			v[o+16] = 2                            // one element
-			o += 17
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
-				v[o+30] = 1                                      // AbortedTransactions is empty
-				binary.BigEndian.PutUint32(v[o+31:], 0xffffffff) // PreferredReadReplica
-				o += 35
-				if len(x.Records) > 16382 {
-					break
-				}
-				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-				b = append(b, 0) // no tagged fields
-			}
-			b = append(b, 0) // no tagged fields
-		}
-		b = append(b, 0) // no tagged fields
 		return b, nil
 	}
 	var b []byte // stays nil if a field can't be written
-	switch version {
-	case 0:
-		b = append_fetchAnswer_v0(dst, x)
-	case 1, 2, 3:
-		b = append_fetchAnswer_v1(dst, x)
-	case 4:
-		b = append_fetchAnswer_v4(dst, x)
-	case 5, 6:
-		b = append_fetchAnswer_v5(dst, x)
-	case 7, 8, 9, 10:
-		b = append_fetchAnswer_v7(dst, x)
-	case 11:
-		b = append_fetchAnswer_v11(dst, x)
-	case 12:
-		b = append_fetchAnswer_v12(dst, x)
-	case 13, 14, 15, 16, 17, 18:
+	switch {
+	case version >= 13 && version <= 18:
 		b = append_fetchAnswer_v13(dst, x)
+	case version == 12:
+		b = append_fetchAnswer_v12(dst, x)
+	case version == 11:
+		b = append_fetchAnswer_v11(dst, x)
+	case version >= 7 && version <= 10:
+		b = append_fetchAnswer_v7(dst, x)
+	case version >= 5 && version <= 6:
+		b = append_fetchAnswer_v5(dst, x)
+	case version == 4:
+		b = append_fetchAnswer_v4(dst, x)
+	case version >= 1 && version <= 3:
+		b = append_fetchAnswer_v1(dst, x)
+	case version == 0:
+		b = append_fetchAnswer_v0(dst, x)
 	}
 	if b == nil {
 		return append_fetchAnswer_fallback(dst, x, version)
@@ -3345,15 +3415,459 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendResponse with x as the body, but faster.
 // A local x stays on the stack.
 func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	version := h.Version
 	stored := 0 // the header is written only once, since its fields may lie in dst
-	switch h.Version {
-	case 0:
+	switch {
+	case version >= 13 && version <= 18:
+		b := dst
+		end := len(b) + 74
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[74]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		var w []byte
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		v[o+8] = 0 // no tagged fields in the header
+		o += 9
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0) // SessionID
+		v[o+10] = 2                            // one element
+		o += 11
+		{
+			x := xx
+			_ = x
+			if len(x.Name) > 0 {
+				break
+			}
+			binary.BigEndian.PutUint64(v[o+0:], 0) // TopicID
+			binary.BigEndian.PutUint64(v[o+8:], 0) // TopicID
+			v[o+16] = 2                            // one element
+			o += 17
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
+				v[o+30] = 1                                      // AbortedTransactions is empty
+				binary.BigEndian.PutUint32(v[o+31:], 0xffffffff) // PreferredReadReplica
+				o += 35
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					o += kwPutLength((*[2]byte)(v[o:]), len(s))
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+			}
+		}
+		b, w = kwExtend(b, 3)
+		w[0] = 0 // no tagged fields
+		w[1] = 0 // no tagged fields
+		w[2] = 0 // no tagged fields
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case version == 12:
+		b := dst
+		end := len(b) + 185
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[185]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		var w []byte
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		v[o+8] = 0 // no tagged fields in the header
+		o += 9
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0) // SessionID
+		v[o+10] = 2                            // one element
+		o += 11
+		{
+			x := xx
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 2 // one element
+			o += 1
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
+				v[o+30] = 1                                      // AbortedTransactions is empty
+				binary.BigEndian.PutUint32(v[o+31:], 0xffffffff) // PreferredReadReplica
+				o += 35
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					o += kwPutLength((*[2]byte)(v[o:]), len(s))
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+			}
+		}
+		b, w = kwExtend(b, 3)
+		w[0] = 0 // no tagged fields
+		w[1] = 0 // no tagged fields
+		w[2] = 0 // no tagged fields
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case version == 11:
+		b := dst
+		end := len(b) + 196
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[196]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0)  // SessionID
+		binary.BigEndian.PutUint32(v[o+10:], 1) // one element
+		o += 14
+		{
+			x := xx
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
+				binary.BigEndian.PutUint32(v[o+30:], 0)          // AbortedTransactions is empty
+				binary.BigEndian.PutUint32(v[o+34:], 0xffffffff) // PreferredReadReplica
+				o += 38
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+					o += 4
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+			}
+		}
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case version >= 7 && version <= 10:
+		b := dst
+		end := len(b) + 192
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[192]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0)  // SessionID
+		binary.BigEndian.PutUint32(v[o+10:], 1) // one element
+		o += 14
+		{
+			x := xx
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
+				binary.BigEndian.PutUint32(v[o+30:], 0) // AbortedTransactions is empty
+				o += 34
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+					o += 4
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+			}
+		}
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case version >= 5 && version <= 6:
+		b := dst
+		end := len(b) + 186
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[186]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		if (x.Code != 0) && !(func() bool {
+			for i := range x.Topics {
+				if x := &x.Topics[i]; !(x == nil) && (func() bool {
+					for i := range x.Partitions {
+						if x := &x.Partitions[i]; !(x == nil) && (x.Code != 0) {
+							return true
+						}
+					}
+					return false
+				}()) {
+					return true
+				}
+			}
+			return false
+		}()) {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
+		o += 8
+		{
+			x := xx
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
+				binary.BigEndian.PutUint32(v[o+30:], 0) // AbortedTransactions is empty
+				o += 34
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+					o += 4
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+			}
+		}
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case version == 4:
+		b := dst
+		end := len(b) + 178
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[178]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		if (x.Code != 0) && !(func() bool {
+			for i := range x.Topics {
+				if x := &x.Topics[i]; !(x == nil) && (func() bool {
+					for i := range x.Partitions {
+						if x := &x.Partitions[i]; !(x == nil) && (x.Code != 0) {
+							return true
+						}
+					}
+					return false
+				}()) {
+					return true
+				}
+			}
+			return false
+		}()) {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
+		o += 8
+		{
+			x := xx
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint32(v[o+22:], 0) // AbortedTransactions is empty
+				o += 26
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+					o += 4
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+			}
+		}
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case version >= 1 && version <= 3:
+		b := dst
+		end := len(b) + 166
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[166]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		if (x.Code != 0) && !(func() bool {
+			for i := range x.Topics {
+				if x := &x.Topics[i]; !(x == nil) && (func() bool {
+					for i := range x.Partitions {
+						if x := &x.Partitions[i]; !(x == nil) && (x.Code != 0) {
+							return true
+						}
+					}
+					return false
+				}()) {
+					return true
+				}
+			}
+			return false
+		}()) {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
+		o += 8
+		{
+			x := xx
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				o += 14
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+					o += 4
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+			}
+		}
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case version == 0:
 		b := dst
 		end := len(b) + 162
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
 		v, o := (*[162]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
 		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
@@ -3377,7 +3891,7 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
 			{
 				s := x.Name
@@ -3392,423 +3906,24 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
-				x := &x.Partitions[0]
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
 				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
 				o += 14
-				if len(x.Records) > 16382 {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
-				o += 4
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-			}
-		}
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 1, 2, 3:
-		b := dst
-		end := len(b) + 166
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[166]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
-		o += 8
-		stored = o
-		if (x.Code != 0) && !(func() bool {
-			for i := range x.Topics {
-				if x := &x.Topics[i]; !(x == nil) && (func() bool {
-					for i := range x.Partitions {
-						if x := &x.Partitions[i]; !(x == nil) && (x.Code != 0) {
-							return true
-						}
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
 					}
-					return false
-				}()) {
-					return true
+					binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+					o += 4
+					b = b[:len(b)+o]
+					b = append(b, s...)
 				}
 			}
-			return false
-		}()) {
-			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
-		o += 8
-		{
-			x := &x.Topics[0]
-			_ = x
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
-				o += 14
-				if len(x.Records) > 16382 {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
-				o += 4
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-			}
-		}
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 4:
-		b := dst
-		end := len(b) + 178
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[178]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
-		o += 8
-		stored = o
-		if (x.Code != 0) && !(func() bool {
-			for i := range x.Topics {
-				if x := &x.Topics[i]; !(x == nil) && (func() bool {
-					for i := range x.Partitions {
-						if x := &x.Partitions[i]; !(x == nil) && (x.Code != 0) {
-							return true
-						}
-					}
-					return false
-				}()) {
-					return true
-				}
-			}
-			return false
-		}()) {
-			break
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
-		o += 8
-		{
-			x := &x.Topics[0]
-			_ = x
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
-				binary.BigEndian.PutUint32(v[o+22:], 0) // AbortedTransactions is empty
-				o += 26
-				if len(x.Records) > 16382 {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
-				o += 4
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-			}
-		}
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 5, 6:
-		b := dst
-		end := len(b) + 186
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[186]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
-		o += 8
-		stored = o
-		if (x.Code != 0) && !(func() bool {
-			for i := range x.Topics {
-				if x := &x.Topics[i]; !(x == nil) && (func() bool {
-					for i := range x.Partitions {
-						if x := &x.Partitions[i]; !(x == nil) && (x.Code != 0) {
-							return true
-						}
-					}
-					return false
-				}()) {
-					return true
-				}
-			}
-			return false
-		}()) {
-			break
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
-		o += 8
-		{
-			x := &x.Topics[0]
-			_ = x
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
-				binary.BigEndian.PutUint32(v[o+30:], 0) // AbortedTransactions is empty
-				o += 34
-				if len(x.Records) > 16382 {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
-				o += 4
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-			}
-		}
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 7, 8, 9, 10:
-		b := dst
-		end := len(b) + 192
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[192]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
-		o += 8
-		stored = o
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-		binary.BigEndian.PutUint32(v[o+6:], 0)  // SessionID
-		binary.BigEndian.PutUint32(v[o+10:], 1) // one element
-		o += 14
-		{
-			x := &x.Topics[0]
-			_ = x
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
-				binary.BigEndian.PutUint32(v[o+30:], 0) // AbortedTransactions is empty
-				o += 34
-				if len(x.Records) > 16382 {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
-				o += 4
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-			}
-		}
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 11:
-		b := dst
-		end := len(b) + 196
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[196]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
-		o += 8
-		stored = o
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-		binary.BigEndian.PutUint32(v[o+6:], 0)  // SessionID
-		binary.BigEndian.PutUint32(v[o+10:], 1) // one element
-		o += 14
-		{
-			x := &x.Topics[0]
-			_ = x
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
-				binary.BigEndian.PutUint32(v[o+30:], 0)          // AbortedTransactions is empty
-				binary.BigEndian.PutUint32(v[o+34:], 0xffffffff) // PreferredReadReplica
-				o += 38
-				if len(x.Records) > 16382 {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
-				o += 4
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-			}
-		}
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 12:
-		b := dst
-		end := len(b) + 185
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[185]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
-		v[o+8] = 0 // no tagged fields in the header
-		o += 9
-		stored = o
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-		binary.BigEndian.PutUint32(v[o+6:], 0) // SessionID
-		v[o+10] = 2                            // one element
-		o += 11
-		{
-			x := &x.Topics[0]
-			_ = x
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			v[o+0] = 2 // one element
-			o += 1
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
-				v[o+30] = 1                                      // AbortedTransactions is empty
-				binary.BigEndian.PutUint32(v[o+31:], 0xffffffff) // PreferredReadReplica
-				o += 35
-				if len(x.Records) > 16382 {
-					break
-				}
-				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-				b = append(b, 0) // no tagged fields
-			}
-			b = append(b, 0) // no tagged fields
-		}
-		b = append(b, 0) // no tagged fields
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 13, 14, 15, 16, 17, 18:
-		b := dst
-		end := len(b) + 74
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[74]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
-		v[o+8] = 0 // no tagged fields in the header
-		o += 9
-		stored = o
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-		binary.BigEndian.PutUint32(v[o+6:], 0) // SessionID
-		v[o+10] = 2                            // one element
-		o += 11
-		{
-			x := &x.Topics[0]
-			_ = x
-			if len(x.Name) > 0 {
-				break
-			}
-			binary.BigEndian.PutUint64(v[o+0:], 0) // TopicID
-			binary.BigEndian.PutUint64(v[o+8:], 0) // TopicID
-			v[o+16] = 2                            // one element
-			o += 17
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:], uint64(x.Start))
-				v[o+30] = 1                                      // AbortedTransactions is empty
-				binary.BigEndian.PutUint32(v[o+31:], 0xffffffff) // PreferredReadReplica
-				o += 35
-				if len(x.Records) > 16382 {
-					break
-				}
-				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-				b = append(b, 0) // no tagged fields
-			}
-			b = append(b, 0) // no tagged fields
-		}
-		b = append(b, 0) // no tagged fields
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
@@ -3823,28 +3938,28 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 		}
 	}
 	var b []byte // stays nil if a field can't be written
-	switch h.Version {
-	case 0:
-		b = append_fetchAnswer_v0(head, x)
-	case 1, 2, 3:
-		b = append_fetchAnswer_v1(head, x)
-	case 4:
-		b = append_fetchAnswer_v4(head, x)
-	case 5, 6:
-		b = append_fetchAnswer_v5(head, x)
-	case 7, 8, 9, 10:
-		b = append_fetchAnswer_v7(head, x)
-	case 11:
-		b = append_fetchAnswer_v11(head, x)
-	case 12:
-		b = append_fetchAnswer_v12(head, x)
-	case 13, 14, 15, 16, 17, 18:
+	switch {
+	case version >= 13 && version <= 18:
 		b = append_fetchAnswer_v13(head, x)
+	case version == 12:
+		b = append_fetchAnswer_v12(head, x)
+	case version == 11:
+		b = append_fetchAnswer_v11(head, x)
+	case version >= 7 && version <= 10:
+		b = append_fetchAnswer_v7(head, x)
+	case version >= 5 && version <= 6:
+		b = append_fetchAnswer_v5(head, x)
+	case version == 4:
+		b = append_fetchAnswer_v4(head, x)
+	case version >= 1 && version <= 3:
+		b = append_fetchAnswer_v1(head, x)
+	case version == 0:
+		b = append_fetchAnswer_v0(head, x)
 	}
 	if kwPutSize(b, len(dst)) {
 		return b, nil
 	}
-	b, err := x.AppendTo(head, h.Version)
+	b, err := x.AppendTo(head, version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -4231,185 +4346,21 @@ func (*listAnswer) MessageName() string { return "ListGroupsResponse" }
 // it returns dst as it was, and an error that names the field. No slice in x may lie in the
 // spare capacity of dst.
 func (x *listAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
-	switch version {
-	case 0:
-		b := dst
-		end := len(b) + 262
-		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[262]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Code))
-		binary.BigEndian.PutUint32(v[o+2:], 1) // one element
-		o += 6
-		{
-			x := x.Groups[0]
-			_ = x
-			{
-				s := []byte(x.ID)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			{
-				s := []byte(x.ProtocolType)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-		}
-		b = b[:len(b)+o]
-		return b, nil
-	case 1, 2:
-		b := dst
-		end := len(b) + 266
-		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[266]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-		binary.BigEndian.PutUint32(v[o+6:], 1) // one element
-		o += 10
-		{
-			x := x.Groups[0]
-			_ = x
-			{
-				s := []byte(x.ID)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			{
-				s := []byte(x.ProtocolType)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-		}
-		b = b[:len(b)+o]
-		return b, nil
-	case 3:
-		b := dst
-		end := len(b) + 263
-		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[263]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-		v[o+6] = 2 // one element
-		o += 7
-		{
-			x := x.Groups[0]
-			_ = x
-			{
-				s := []byte(x.ID)
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			{
-				s := []byte(x.ProtocolType)
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
-		}
-		v[o+0] = 0 // no tagged fields
-		o += 1
-		b = b[:len(b)+o]
-		return b, nil
-	case 4:
-		b := dst
-		end := len(b) + 390
-		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[390]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-		v[o+6] = 2 // one element
-		o += 7
-		{
-			x := x.Groups[0]
-			_ = x
-			{
-				s := []byte(x.ID)
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			{
-				s := []byte(x.ProtocolType)
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			{
-				s := []byte(x.State)
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
-		}
-		v[o+0] = 0 // no tagged fields
-		o += 1
-		b = b[:len(b)+o]
-		return b, nil
-	case 5:
+	switch {
+	case version == 5:
 		b := dst
 		end := len(b) + 517
 		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || uint(end) > uint(cap(b)) {
 			break
 		}
 		v, o := (*[517]byte)(b[len(b):end:end]), 0
+		xx := x.Groups[0]
 		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
 		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
 		v[o+6] = 2 // one element
 		o += 7
 		{
-			x := x.Groups[0]
+			x := xx
 			_ = x
 			{
 				s := []byte(x.ID)
@@ -4451,26 +4402,192 @@ func (x *listAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
 		}
 		v[o+0] = 0 // no tagged fields
-		o += 1
+		v[o+1] = 0 // no tagged fields
+		o += 2
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 4:
+		b := dst
+		end := len(b) + 390
+		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[390]byte)(b[len(b):end:end]), 0
+		xx := x.Groups[0]
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+		v[o+6] = 2 // one element
+		o += 7
+		{
+			x := xx
+			_ = x
+			{
+				s := []byte(x.ID)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.ProtocolType)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.State)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 0 // no tagged fields
+		v[o+1] = 0 // no tagged fields
+		o += 2
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 3:
+		b := dst
+		end := len(b) + 263
+		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[263]byte)(b[len(b):end:end]), 0
+		xx := x.Groups[0]
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+		v[o+6] = 2 // one element
+		o += 7
+		{
+			x := xx
+			_ = x
+			{
+				s := []byte(x.ID)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.ProtocolType)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 0 // no tagged fields
+		v[o+1] = 0 // no tagged fields
+		o += 2
+		b = b[:len(b)+o]
+		return b, nil
+	case version >= 1 && version <= 2:
+		b := dst
+		end := len(b) + 266
+		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[266]byte)(b[len(b):end:end]), 0
+		xx := x.Groups[0]
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 1) // one element
+		o += 10
+		{
+			x := xx
+			_ = x
+			{
+				s := []byte(x.ID)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.ProtocolType)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 0:
+		b := dst
+		end := len(b) + 262
+		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[262]byte)(b[len(b):end:end]), 0
+		xx := x.Groups[0]
+		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+2:], 1) // one element
+		o += 6
+		{
+			x := xx
+			_ = x
+			{
+				s := []byte(x.ID)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.ProtocolType)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
 		b = b[:len(b)+o]
 		return b, nil
 	}
 	var b []byte // stays nil if a field can't be written
-	switch version {
-	case 0:
-		b = append_listAnswer_v0(dst, x)
-	case 1, 2:
-		b = append_listAnswer_v1(dst, x)
-	case 3:
-		b = append_listAnswer_v3(dst, x)
-	case 4:
-		b = append_listAnswer_v4(dst, x)
-	case 5:
+	switch {
+	case version == 5:
 		b = append_listAnswer_v5(dst, x)
+	case version == 4:
+		b = append_listAnswer_v4(dst, x)
+	case version == 3:
+		b = append_listAnswer_v3(dst, x)
+	case version >= 1 && version <= 2:
+		b = append_listAnswer_v1(dst, x)
+	case version == 0:
+		b = append_listAnswer_v0(dst, x)
 	}
 	if b == nil {
 		return append_listAnswer_fallback(dst, x, version)
@@ -4481,198 +4598,17 @@ func (x *listAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendResponse with x as the body, but faster.
 // A local x stays on the stack.
 func (x *listAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	version := h.Version
 	stored := 0 // the header is written only once, since its fields may lie in dst
-	switch h.Version {
-	case 0:
-		b := dst
-		end := len(b) + 270
-		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || h.Key != fastcodec.ListGroups || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[270]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
-		o += 8
-		stored = o
-		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Code))
-		binary.BigEndian.PutUint32(v[o+2:], 1) // one element
-		o += 6
-		{
-			x := x.Groups[0]
-			_ = x
-			{
-				s := []byte(x.ID)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			{
-				s := []byte(x.ProtocolType)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-		}
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 1, 2:
-		b := dst
-		end := len(b) + 274
-		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || h.Key != fastcodec.ListGroups || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[274]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
-		o += 8
-		stored = o
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-		binary.BigEndian.PutUint32(v[o+6:], 1) // one element
-		o += 10
-		{
-			x := x.Groups[0]
-			_ = x
-			{
-				s := []byte(x.ID)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			{
-				s := []byte(x.ProtocolType)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-		}
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 3:
-		b := dst
-		end := len(b) + 272
-		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || h.Key != fastcodec.ListGroups || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[272]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
-		v[o+8] = 0 // no tagged fields in the header
-		o += 9
-		stored = o
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-		v[o+6] = 2 // one element
-		o += 7
-		{
-			x := x.Groups[0]
-			_ = x
-			{
-				s := []byte(x.ID)
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			{
-				s := []byte(x.ProtocolType)
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
-		}
-		v[o+0] = 0 // no tagged fields
-		o += 1
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 4:
-		b := dst
-		end := len(b) + 399
-		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || h.Key != fastcodec.ListGroups || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[399]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
-		v[o+8] = 0 // no tagged fields in the header
-		o += 9
-		stored = o
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-		v[o+6] = 2 // one element
-		o += 7
-		{
-			x := x.Groups[0]
-			_ = x
-			{
-				s := []byte(x.ID)
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			{
-				s := []byte(x.ProtocolType)
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			{
-				s := []byte(x.State)
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
-		}
-		v[o+0] = 0 // no tagged fields
-		o += 1
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 5:
+	switch {
+	case version == 5:
 		b := dst
 		end := len(b) + 526
 		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || h.Key != fastcodec.ListGroups || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
 		v, o := (*[526]byte)(b[len(b):end:end]), 0
+		xx := x.Groups[0]
 		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		v[o+8] = 0 // no tagged fields in the header
 		o += 9
@@ -4682,7 +4618,7 @@ func (x *listAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([
 		v[o+6] = 2 // one element
 		o += 7
 		{
-			x := x.Groups[0]
+			x := xx
 			_ = x
 			{
 				s := []byte(x.ID)
@@ -4724,13 +4660,197 @@ func (x *listAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
 		}
 		v[o+0] = 0 // no tagged fields
-		o += 1
+		v[o+1] = 0 // no tagged fields
+		o += 2
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case version == 4:
+		b := dst
+		end := len(b) + 399
+		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || h.Key != fastcodec.ListGroups || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[399]byte)(b[len(b):end:end]), 0
+		xx := x.Groups[0]
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		v[o+8] = 0 // no tagged fields in the header
+		o += 9
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+		v[o+6] = 2 // one element
+		o += 7
+		{
+			x := xx
+			_ = x
+			{
+				s := []byte(x.ID)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.ProtocolType)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.State)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 0 // no tagged fields
+		v[o+1] = 0 // no tagged fields
+		o += 2
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 3:
+		b := dst
+		end := len(b) + 272
+		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || h.Key != fastcodec.ListGroups || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[272]byte)(b[len(b):end:end]), 0
+		xx := x.Groups[0]
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		v[o+8] = 0 // no tagged fields in the header
+		o += 9
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+		v[o+6] = 2 // one element
+		o += 7
+		{
+			x := xx
+			_ = x
+			{
+				s := []byte(x.ID)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.ProtocolType)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 0 // no tagged fields
+		v[o+1] = 0 // no tagged fields
+		o += 2
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
+		return b, nil
+	case version >= 1 && version <= 2:
+		b := dst
+		end := len(b) + 274
+		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || h.Key != fastcodec.ListGroups || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[274]byte)(b[len(b):end:end]), 0
+		xx := x.Groups[0]
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 1) // one element
+		o += 10
+		{
+			x := xx
+			_ = x
+			{
+				s := []byte(x.ID)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.ProtocolType)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 0:
+		b := dst
+		end := len(b) + 270
+		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || h.Key != fastcodec.ListGroups || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[270]byte)(b[len(b):end:end]), 0
+		xx := x.Groups[0]
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+2:], 1) // one element
+		o += 6
+		{
+			x := xx
+			_ = x
+			{
+				s := []byte(x.ID)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.ProtocolType)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
 		return b, nil
 	}
 	head := dst[:len(dst)+stored]
@@ -4744,22 +4864,22 @@ func (x *listAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([
 		}
 	}
 	var b []byte // stays nil if a field can't be written
-	switch h.Version {
-	case 0:
-		b = append_listAnswer_v0(head, x)
-	case 1, 2:
-		b = append_listAnswer_v1(head, x)
-	case 3:
-		b = append_listAnswer_v3(head, x)
-	case 4:
-		b = append_listAnswer_v4(head, x)
-	case 5:
+	switch {
+	case version == 5:
 		b = append_listAnswer_v5(head, x)
+	case version == 4:
+		b = append_listAnswer_v4(head, x)
+	case version == 3:
+		b = append_listAnswer_v3(head, x)
+	case version >= 1 && version <= 2:
+		b = append_listAnswer_v1(head, x)
+	case version == 0:
+		b = append_listAnswer_v0(head, x)
 	}
 	if kwPutSize(b, len(dst)) {
 		return b, nil
 	}
-	b, err := x.AppendTo(head, h.Version)
+	b, err := x.AppendTo(head, version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -4843,31 +4963,8 @@ func (*heartbeatAnswer) MessageName() string { return "HeartbeatResponse" }
 // it returns dst as it was, and an error that names the field. No slice in x may lie in the
 // spare capacity of dst.
 func (x *heartbeatAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
-	switch version {
-	case 0:
-		b := dst
-		end := len(b) + 2
-		if x == nil || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[2]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Code))
-		o += 2
-		b = b[:len(b)+o]
-		return b, nil
-	case 1, 2, 3:
-		b := dst
-		end := len(b) + 6
-		if x == nil || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[6]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-		o += 6
-		b = b[:len(b)+o]
-		return b, nil
-	case 4:
+	switch {
+	case version == 4:
 		b := dst
 		end := len(b) + 7
 		if x == nil || uint(end) > uint(cap(b)) {
@@ -4880,15 +4977,38 @@ func (x *heartbeatAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		o += 7
 		b = b[:len(b)+o]
 		return b, nil
+	case version >= 1 && version <= 3:
+		b := dst
+		end := len(b) + 6
+		if x == nil || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[6]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+		o += 6
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 0:
+		b := dst
+		end := len(b) + 2
+		if x == nil || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[2]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Code))
+		o += 2
+		b = b[:len(b)+o]
+		return b, nil
 	}
 	var b []byte // stays nil if a field can't be written
-	switch version {
-	case 0:
-		b = append_heartbeatAnswer_v0(dst, x)
-	case 1, 2, 3:
-		b = append_heartbeatAnswer_v1(dst, x)
-	case 4:
+	switch {
+	case version == 4:
 		b = append_heartbeatAnswer_v4(dst, x)
+	case version >= 1 && version <= 3:
+		b = append_heartbeatAnswer_v1(dst, x)
+	case version == 0:
+		b = append_heartbeatAnswer_v0(dst, x)
 	}
 	if b == nil {
 		return append_heartbeatAnswer_fallback(dst, x, version)
@@ -4899,40 +5019,10 @@ func (x *heartbeatAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendResponse with x as the body, but faster.
 // A local x stays on the stack.
 func (x *heartbeatAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	version := h.Version
 	stored := 0 // the header is written only once, since its fields may lie in dst
-	switch h.Version {
-	case 0:
-		b := dst
-		end := len(b) + 10
-		if x == nil || h.Key != fastcodec.Heartbeat || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[10]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
-		o += 8
-		stored = o
-		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Code))
-		o += 2
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 1, 2, 3:
-		b := dst
-		end := len(b) + 14
-		if x == nil || h.Key != fastcodec.Heartbeat || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[14]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
-		o += 8
-		stored = o
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
-		o += 6
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 4:
+	switch {
+	case version == 4:
 		b := dst
 		end := len(b) + 16
 		if x == nil || h.Key != fastcodec.Heartbeat || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
@@ -4947,8 +5037,39 @@ func (x *heartbeatAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderDat
 		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
 		v[o+6] = 0 // no tagged fields
 		o += 7
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case version >= 1 && version <= 3:
+		b := dst
+		end := len(b) + 14
+		if x == nil || h.Key != fastcodec.Heartbeat || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[14]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
+		o += 6
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 0:
+		b := dst
+		end := len(b) + 10
+		if x == nil || h.Key != fastcodec.Heartbeat || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[10]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Code))
+		o += 2
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
 		return b, nil
 	}
 	head := dst[:len(dst)+stored]
@@ -4962,18 +5083,18 @@ func (x *heartbeatAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderDat
 		}
 	}
 	var b []byte // stays nil if a field can't be written
-	switch h.Version {
-	case 0:
-		b = append_heartbeatAnswer_v0(head, x)
-	case 1, 2, 3:
-		b = append_heartbeatAnswer_v1(head, x)
-	case 4:
+	switch {
+	case version == 4:
 		b = append_heartbeatAnswer_v4(head, x)
+	case version >= 1 && version <= 3:
+		b = append_heartbeatAnswer_v1(head, x)
+	case version == 0:
+		b = append_heartbeatAnswer_v0(head, x)
 	}
 	if kwPutSize(b, len(dst)) {
 		return b, nil
 	}
-	b, err := x.AppendTo(head, h.Version)
+	b, err := x.AppendTo(head, version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -5053,6 +5174,7 @@ func kwString(b, s []byte, compact bool) []byte {
 
 // kwPut copies s, which must fit, to d. It is for small messages, and takes all strings
 // whose compact length has one byte. In kwString, it would add a tenth to the instructions for a list.
+// At an offset that depends on n, two moves of 8 bytes take fewer instructions than one of 16.
 func kwPut(d *[126]byte, s []byte) {
 	kwInlineAgain(func() {
 		switch n := len(s); {
@@ -5066,9 +5188,11 @@ func kwPut(d *[126]byte, s []byte) {
 					*(*[16]byte)(d[n-64 : n]) = [16]byte(s[n-64:])
 					*(*[16]byte)(d[n-48 : n]) = [16]byte(s[n-48:])
 				}
-				*(*[16]byte)(d[n-32 : n]) = [16]byte(s[n-32:])
+				*(*[8]byte)(d[n-32 : n]) = [8]byte(s[n-32:])
+				*(*[8]byte)(d[n-24 : n]) = [8]byte(s[n-24:])
 			}
-			*(*[16]byte)(d[n-16 : n]) = [16]byte(s[n-16:])
+			*(*[8]byte)(d[n-16 : n]) = [8]byte(s[n-16:])
+			*(*[8]byte)(d[n-8 : n]) = [8]byte(s[n-8:])
 		case n > 8:
 			*(*[8]byte)(d[:]) = [8]byte(s)
 			*(*[8]byte)(d[n-8 : n]) = [8]byte(s[n-8:])
@@ -5081,29 +5205,31 @@ func kwPut(d *[126]byte, s []byte) {
 	})
 }
 
-// kwPutID is like kwPut for a client id, which may overlap d: a relay may write over the frame that it has read.
-func kwPutID(d *[126]byte, id []byte) {
+// kwPutID stores a client id after its length. The id may overlap w, since a relay may write over
+// the frame that it has read, so each case loads the end of the id before it moves the start.
+func kwPutID(w *[128]byte, id []byte) {
 	kwInlineAgain(func() {
-		order := binary.NativeEndian
+		w[0], w[1] = 0, byte(len(id))
 		switch n := len(id); {
 		case n > 32:
-			copy(d[:], id)
+			copy(w[2:], id)
 		case n >= 16:
-			w, x, y, z := order.Uint64(id), order.Uint64(id[8:16]), order.Uint64(id[n-16:n]), order.Uint64(id[n-8:n])
-			order.PutUint64(d[:], w)
-			order.PutUint64(d[8:], x)
-			order.PutUint64(d[n-16:], y)
-			order.PutUint64(d[n-8:], z)
+			y, z := [8]byte(id[n-16:]), [8]byte(id[n-8:])
+			*(*[16]byte)(w[2:]) = [16]byte(id)
+			*(*[8]byte)(w[2+n-16:]) = y
+			*(*[8]byte)(w[2+n-8:]) = z
 		case n >= 8:
-			first, last := order.Uint64(id), order.Uint64(id[n-8:])
-			order.PutUint64(d[:], first)
-			order.PutUint64(d[n-8:], last)
+			last := [8]byte(id[n-8:])
+			*(*[8]byte)(w[2:]) = [8]byte(id)
+			*(*[8]byte)(w[2+n-8:]) = last
 		case n >= 4:
-			first, last := order.Uint32(id), order.Uint32(id[n-4:])
-			order.PutUint32(d[:], first)
-			order.PutUint32(d[n-4:], last)
+			last := [4]byte(id[n-4:])
+			*(*[4]byte)(w[2:]) = [4]byte(id)
+			*(*[4]byte)(w[2+n-4:]) = last
 		case n > 0:
-			d[0], d[n/2], d[n-1] = id[0], id[n/2], id[n-1]
+			w[2], w[2+n/2], w[2+n-1] = id[0], id[n/2], id[n-1]
+		case id == nil:
+			w[0], w[1] = 0xff, 0xff
 		}
 	})
 }
@@ -5179,8 +5305,7 @@ func kwPutRequestHeader(b []byte, h *fastcodec.RequestHeaderData, key fastcodec.
 		binary.BigEndian.PutUint16(w[4:], uint16(key))
 		binary.BigEndian.PutUint16(w[6:], uint16(version))
 		binary.BigEndian.PutUint32(w[8:], uint32(h.CorrelationID))
-		binary.BigEndian.PutUint16(w[12:], uint16(len(id)-kwBit(id == nil)))
-		kwPutID((*[126]byte)(w[14:]), id)
+		kwPutID((*[128]byte)(w[12:]), id)
 		n := 14 + len(id)
 		if version >= tagged {
 			w[n] = 0

@@ -163,18 +163,20 @@ func (*quorumRequest) MessageName() string { return "DescribeQuorumRequest" }
 // it returns dst as it was, and an error that names the field. No slice in x may lie in the
 // spare capacity of dst.
 func (x *quorumRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
-	switch version {
-	case 0, 1, 2:
+	switch {
+	case version >= 0 && version <= 2:
 		b := dst
 		end := len(b) + 136
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
 		v, o := (*[136]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
 		v[o+0] = 2 // one element
 		o += 1
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
 			{
 				s := []byte(x.Name)
@@ -189,23 +191,22 @@ func (x *quorumRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 			v[o+0] = 2 // one element
 			o += 1
 			{
-				x := &x.Partitions[0]
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				v[o+4] = 0 // no tagged fields
 				o += 5
 			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
 		}
 		v[o+0] = 0 // no tagged fields
-		o += 1
+		v[o+1] = 0 // no tagged fields
+		o += 2
 		b = b[:len(b)+o]
 		return b, nil
 	}
 	var b []byte // stays nil if a field can't be written
-	switch version {
-	case 0, 1, 2:
+	switch {
+	case version >= 0 && version <= 2:
 		b = append_quorumRequest_v0(dst, x)
 	}
 	if b == nil {
@@ -217,35 +218,37 @@ func (x *quorumRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendRequest with x as the body, but faster.
 // A local x stays on the stack.
 func (x *quorumRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	version := h.Version
 	stored := 0 // the header is written only once, since its fields may lie in dst
-	switch h.Version {
-	case 0, 1, 2:
+	switch {
+	case version >= 0 && version <= 2:
 		b := dst
 		end := len(b) + 277
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.DescribeQuorum || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
 		v, o := (*[277]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 55<<16|uint32(h.Version))
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		v[o+4] = 0  // the API key
+		v[o+5] = 55 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
 		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
+		id := h.ClientID
+		if len(id) > 126 {
+			break
 		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
 		v[o+0] = 0 // no tagged fields in the header
 		o += 1
 		stored = o
 		v[o+0] = 2 // one element
 		o += 1
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
 			{
 				s := []byte(x.Name)
@@ -260,19 +263,18 @@ func (x *quorumRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) 
 			v[o+0] = 2 // one element
 			o += 1
 			{
-				x := &x.Partitions[0]
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				v[o+4] = 0 // no tagged fields
 				o += 5
 			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
 		}
 		v[o+0] = 0 // no tagged fields
-		o += 1
+		v[o+1] = 0 // no tagged fields
+		o += 2
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
 	head := dst[:len(dst)+stored]
@@ -286,14 +288,14 @@ func (x *quorumRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) 
 		}
 	}
 	var b []byte // stays nil if a field can't be written
-	switch h.Version {
-	case 0, 1, 2:
+	switch {
+	case version >= 0 && version <= 2:
 		b = append_quorumRequest_v0(head, x)
 	}
 	if kwPutSize(b, len(dst)) {
 		return b, nil
 	}
-	b, err := x.AppendTo(head, h.Version)
+	b, err := x.AppendTo(head, version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -537,116 +539,72 @@ func (*produceRequest) MessageName() string { return "ProduceRequest" }
 // it returns dst as it was, and an error that names the field. No slice in x may lie in the
 // spare capacity of dst.
 func (x *produceRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
-	switch version {
-	case 0, 1, 2:
+	switch {
+	case version == 13:
 		b := dst
-		end := len(b) + 150
+		end := len(b) + 31
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		v, o := (*[150]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Acks))
-		binary.BigEndian.PutUint32(v[o+2:], uint32(x.TimeoutMs))
-		binary.BigEndian.PutUint32(v[o+6:], 1) // one element
-		o += 10
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
-				break
-			}
-			{
-				s := []byte(x.Name)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
-				o += 4
-				if len(x.Records) > 16382 {
-					break
-				}
-				if x.Records == nil {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
-				o += 4
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-			}
-		}
-		return b, nil
-	case 3, 4, 5, 6, 7, 8:
-		b := dst
-		end := len(b) + 152
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[152]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint16(v[o+0:], 0xffff) // TransactionalID is null
-		binary.BigEndian.PutUint16(v[o+2:], uint16(x.Acks))
-		binary.BigEndian.PutUint32(v[o+4:], uint32(x.TimeoutMs))
-		binary.BigEndian.PutUint32(v[o+8:], 1) // one element
-		o += 12
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
-				break
-			}
-			{
-				s := []byte(x.Name)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
-				o += 4
-				if len(x.Records) > 16382 {
-					break
-				}
-				if x.Records == nil {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
-				o += 4
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-			}
-		}
-		return b, nil
-	case 9, 10, 11, 12:
-		b := dst
-		end := len(b) + 142
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[142]byte)(b[len(b):end:end]), 0
+		v, o := (*[31]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		var w []byte
 		v[o+0] = 0 // TransactionalID is null
 		binary.BigEndian.PutUint16(v[o+1:], uint16(x.Acks))
 		binary.BigEndian.PutUint32(v[o+3:], uint32(x.TimeoutMs))
 		v[o+7] = 2 // one element
 		o += 8
 		{
-			x := &x.Topics[0]
+			x := xx
+			_ = x
+			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
+				break
+			}
+			*(*[16]byte)(v[o+0:]) = x.ID
+			v[o+16] = 2 // one element
+			o += 17
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				o += 4
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					if s == nil {
+						break
+					}
+					o += kwPutLength((*[2]byte)(v[o:]), len(s))
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+			}
+		}
+		b, w = kwExtend(b, 3)
+		w[0] = 0 // no tagged fields
+		w[1] = 0 // no tagged fields
+		w[2] = 0 // no tagged fields
+		return b, nil
+	case version >= 9 && version <= 12:
+		b := dst
+		end := len(b) + 142
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[142]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		var w []byte
+		v[o+0] = 0 // TransactionalID is null
+		binary.BigEndian.PutUint16(v[o+1:], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+3:], uint32(x.TimeoutMs))
+		v[o+7] = 2 // one element
+		o += 8
+		{
+			x := xx
 			_ = x
 			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
 				break
@@ -664,77 +622,145 @@ func (x *produceRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 			v[o+0] = 2 // one element
 			o += 1
 			{
-				x := &x.Partitions[0]
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
 				o += 4
-				if len(x.Records) > 16382 {
-					break
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					if s == nil {
+						break
+					}
+					o += kwPutLength((*[2]byte)(v[o:]), len(s))
+					b = b[:len(b)+o]
+					b = append(b, s...)
 				}
-				if x.Records == nil {
-					break
-				}
-				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-				b = append(b, 0) // no tagged fields
 			}
-			b = append(b, 0) // no tagged fields
 		}
-		b = append(b, 0) // no tagged fields
+		b, w = kwExtend(b, 3)
+		w[0] = 0 // no tagged fields
+		w[1] = 0 // no tagged fields
+		w[2] = 0 // no tagged fields
 		return b, nil
-	case 13:
+	case version >= 3 && version <= 8:
 		b := dst
-		end := len(b) + 31
+		end := len(b) + 152
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		v, o := (*[31]byte)(b[len(b):end:end]), 0
-		v[o+0] = 0 // TransactionalID is null
-		binary.BigEndian.PutUint16(v[o+1:], uint16(x.Acks))
-		binary.BigEndian.PutUint32(v[o+3:], uint32(x.TimeoutMs))
-		v[o+7] = 2 // one element
-		o += 8
+		v, o := (*[152]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		binary.BigEndian.PutUint16(v[o+0:], 0xffff) // TransactionalID is null
+		binary.BigEndian.PutUint16(v[o+2:], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.TimeoutMs))
+		binary.BigEndian.PutUint32(v[o+8:], 1) // one element
+		o += 12
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
-			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
 				break
 			}
-			*(*[16]byte)(v[o+0:]) = x.ID
-			v[o+16] = 2 // one element
-			o += 17
 			{
-				x := &x.Partitions[0]
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
 				o += 4
-				if len(x.Records) > 16382 {
-					break
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					if s == nil {
+						break
+					}
+					binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+					o += 4
+					b = b[:len(b)+o]
+					b = append(b, s...)
 				}
-				if x.Records == nil {
-					break
-				}
-				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-				b = append(b, 0) // no tagged fields
 			}
-			b = append(b, 0) // no tagged fields
 		}
-		b = append(b, 0) // no tagged fields
+		return b, nil
+	case version >= 0 && version <= 2:
+		b := dst
+		end := len(b) + 150
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[150]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+2:], uint32(x.TimeoutMs))
+		binary.BigEndian.PutUint32(v[o+6:], 1) // one element
+		o += 10
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				o += 4
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					if s == nil {
+						break
+					}
+					binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+					o += 4
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+			}
+		}
 		return b, nil
 	}
 	var b []byte // stays nil if a field can't be written
-	switch version {
-	case 0, 1, 2:
-		b = append_produceRequest_v0(dst, x)
-	case 3, 4, 5, 6, 7, 8:
-		b = append_produceRequest_v3(dst, x)
-	case 9, 10, 11, 12:
-		b = append_produceRequest_v9(dst, x)
-	case 13:
+	switch {
+	case version == 13:
 		b = append_produceRequest_v13(dst, x)
+	case version >= 9 && version <= 12:
+		b = append_produceRequest_v9(dst, x)
+	case version >= 3 && version <= 8:
+		b = append_produceRequest_v3(dst, x)
+	case version >= 0 && version <= 2:
+		b = append_produceRequest_v0(dst, x)
 	}
 	if b == nil {
 		return append_produceRequest_fallback(dst, x, version)
@@ -745,153 +771,31 @@ func (x *produceRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendRequest with x as the body, but faster.
 // A local x stays on the stack.
 func (x *produceRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	version := h.Version
 	stored := 0 // the header is written only once, since its fields may lie in dst
-	switch h.Version {
-	case 0, 1, 2:
+	switch {
+	case version == 13:
 		b := dst
-		end := len(b) + 290
+		end := len(b) + 172
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		v, o := (*[290]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 0<<16|uint32(h.Version))
+		v, o := (*[172]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		var w []byte
+		v[o+4] = 0 // the API key
+		v[o+5] = 0 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
 		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		stored = o
-		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Acks))
-		binary.BigEndian.PutUint32(v[o+2:], uint32(x.TimeoutMs))
-		binary.BigEndian.PutUint32(v[o+6:], 1) // one element
-		o += 10
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
-				break
-			}
-			{
-				s := []byte(x.Name)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
-				o += 4
-				if len(x.Records) > 16382 {
-					break
-				}
-				if x.Records == nil {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
-				o += 4
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-			}
-		}
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 3, 4, 5, 6, 7, 8:
-		b := dst
-		end := len(b) + 292
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(b)) {
+		id := h.ClientID
+		if len(id) > 126 {
 			break
 		}
-		v, o := (*[292]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 0<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
-		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		stored = o
-		binary.BigEndian.PutUint16(v[o+0:], 0xffff) // TransactionalID is null
-		binary.BigEndian.PutUint16(v[o+2:], uint16(x.Acks))
-		binary.BigEndian.PutUint32(v[o+4:], uint32(x.TimeoutMs))
-		binary.BigEndian.PutUint32(v[o+8:], 1) // one element
-		o += 12
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
-				break
-			}
-			{
-				s := []byte(x.Name)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
-				o += 4
-				if len(x.Records) > 16382 {
-					break
-				}
-				if x.Records == nil {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
-				o += 4
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-			}
-		}
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 9, 10, 11, 12:
-		b := dst
-		end := len(b) + 283
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[283]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 0<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
-		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
 		v[o+0] = 0 // no tagged fields in the header
 		o += 1
 		stored = o
@@ -901,7 +805,71 @@ func (x *produceRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData)
 		v[o+7] = 2 // one element
 		o += 8
 		{
-			x := &x.Topics[0]
+			x := xx
+			_ = x
+			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
+				break
+			}
+			*(*[16]byte)(v[o+0:]) = x.ID
+			v[o+16] = 2 // one element
+			o += 17
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				o += 4
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					if s == nil {
+						break
+					}
+					o += kwPutLength((*[2]byte)(v[o:]), len(s))
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+			}
+		}
+		b, w = kwExtend(b, 3)
+		w[0] = 0 // no tagged fields
+		w[1] = 0 // no tagged fields
+		w[2] = 0 // no tagged fields
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case version >= 9 && version <= 12:
+		b := dst
+		end := len(b) + 283
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[283]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		var w []byte
+		v[o+4] = 0 // the API key
+		v[o+5] = 0 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
+		o += 12
+		id := h.ClientID
+		if len(id) > 126 {
+			break
+		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
+		v[o+0] = 0 // no tagged fields in the header
+		o += 1
+		stored = o
+		v[o+0] = 0 // TransactionalID is null
+		binary.BigEndian.PutUint16(v[o+1:], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+3:], uint32(x.TimeoutMs))
+		v[o+7] = 2 // one element
+		o += 8
+		{
+			x := xx
 			_ = x
 			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
 				break
@@ -919,82 +887,161 @@ func (x *produceRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData)
 			v[o+0] = 2 // one element
 			o += 1
 			{
-				x := &x.Partitions[0]
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
 				o += 4
-				if len(x.Records) > 16382 {
-					break
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					if s == nil {
+						break
+					}
+					o += kwPutLength((*[2]byte)(v[o:]), len(s))
+					b = b[:len(b)+o]
+					b = append(b, s...)
 				}
-				if x.Records == nil {
-					break
-				}
-				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-				b = append(b, 0) // no tagged fields
 			}
-			b = append(b, 0) // no tagged fields
 		}
-		b = append(b, 0) // no tagged fields
+		b, w = kwExtend(b, 3)
+		w[0] = 0 // no tagged fields
+		w[1] = 0 // no tagged fields
+		w[2] = 0 // no tagged fields
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
-	case 13:
+	case version >= 3 && version <= 8:
 		b := dst
-		end := len(b) + 172
+		end := len(b) + 292
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		v, o := (*[172]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 0<<16|uint32(h.Version))
+		v, o := (*[292]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		v[o+4] = 0 // the API key
+		v[o+5] = 0 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
 		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
+		id := h.ClientID
+		if len(id) > 126 {
+			break
 		}
-		v[o+0] = 0 // no tagged fields in the header
-		o += 1
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
 		stored = o
-		v[o+0] = 0 // TransactionalID is null
-		binary.BigEndian.PutUint16(v[o+1:], uint16(x.Acks))
-		binary.BigEndian.PutUint32(v[o+3:], uint32(x.TimeoutMs))
-		v[o+7] = 2 // one element
-		o += 8
+		binary.BigEndian.PutUint16(v[o+0:], 0xffff) // TransactionalID is null
+		binary.BigEndian.PutUint16(v[o+2:], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.TimeoutMs))
+		binary.BigEndian.PutUint32(v[o+8:], 1) // one element
+		o += 12
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
-			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
 				break
 			}
-			*(*[16]byte)(v[o+0:]) = x.ID
-			v[o+16] = 2 // one element
-			o += 17
 			{
-				x := &x.Partitions[0]
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
 				o += 4
-				if len(x.Records) > 16382 {
-					break
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					if s == nil {
+						break
+					}
+					binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+					o += 4
+					b = b[:len(b)+o]
+					b = append(b, s...)
 				}
-				if x.Records == nil {
-					break
-				}
-				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-				b = append(b, 0) // no tagged fields
 			}
-			b = append(b, 0) // no tagged fields
 		}
-		b = append(b, 0) // no tagged fields
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case version >= 0 && version <= 2:
+		b := dst
+		end := len(b) + 290
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[290]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		v[o+4] = 0 // the API key
+		v[o+5] = 0 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
+		o += 12
+		id := h.ClientID
+		if len(id) > 126 {
+			break
+		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
+		stored = o
+		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+2:], uint32(x.TimeoutMs))
+		binary.BigEndian.PutUint32(v[o+6:], 1) // one element
+		o += 10
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				o += 4
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					if s == nil {
+						break
+					}
+					binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+					o += 4
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+			}
+		}
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
@@ -1009,20 +1056,20 @@ func (x *produceRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData)
 		}
 	}
 	var b []byte // stays nil if a field can't be written
-	switch h.Version {
-	case 0, 1, 2:
-		b = append_produceRequest_v0(head, x)
-	case 3, 4, 5, 6, 7, 8:
-		b = append_produceRequest_v3(head, x)
-	case 9, 10, 11, 12:
-		b = append_produceRequest_v9(head, x)
-	case 13:
+	switch {
+	case version == 13:
 		b = append_produceRequest_v13(head, x)
+	case version >= 9 && version <= 12:
+		b = append_produceRequest_v9(head, x)
+	case version >= 3 && version <= 8:
+		b = append_produceRequest_v3(head, x)
+	case version >= 0 && version <= 2:
+		b = append_produceRequest_v0(head, x)
 	}
 	if kwPutSize(b, len(dst)) {
 		return b, nil
 	}
-	b, err := x.AppendTo(head, h.Version)
+	b, err := x.AppendTo(head, version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -1496,293 +1543,195 @@ func (*fetchRequest) MessageName() string { return "FetchRequest" }
 // it returns dst as it was, and an error that names the field. No slice in x may lie in the
 // spare capacity of dst.
 func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
-	switch version {
-	case 0, 1, 2:
+	switch {
+	case version >= 15 && version <= 18:
 		b := dst
-		end := len(b) + 164
+		end := len(b) + 202
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		v, o := (*[164]byte)(b[len(b):end:end]), 0
-		if x.Session != 0 {
-			break
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+12:], 1) // one element
-		o += 16
+		v, o := (*[202]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		binary.BigEndian.PutUint32(v[o+0:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MaxBytes))
+		v[o+12] = 0 // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+13:], uint32(x.Session))
+		binary.BigEndian.PutUint32(v[o+17:], uint32(x.Epoch))
+		v[o+21] = 2 // one element
+		o += 22
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
-			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
 				break
 			}
+			*(*[16]byte)(v[o+0:]) = x.ID
+			v[o+16] = 2 // one element
+			o += 17
 			{
-				s := []byte(x.Name)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
-				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Offset))
-				binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
-				o += 16
-			}
-		}
-		b = b[:len(b)+o]
-		return b, nil
-	case 3:
-		b := dst
-		end := len(b) + 168
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[168]byte)(b[len(b):end:end]), 0
-		if x.Session != 0 {
-			break
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
-		binary.BigEndian.PutUint32(v[o+16:], 1) // one element
-		o += 20
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
-				break
-			}
-			{
-				s := []byte(x.Name)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
-				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Offset))
-				binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
-				o += 16
-			}
-		}
-		b = b[:len(b)+o]
-		return b, nil
-	case 4:
-		b := dst
-		end := len(b) + 169
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[169]byte)(b[len(b):end:end]), 0
-		if x.Session != 0 {
-			break
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
-		v[o+16] = 0                             // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+17:], 1) // one element
-		o += 21
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
-				break
-			}
-			{
-				s := []byte(x.Name)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
-				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Offset))
-				binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
-				o += 16
-			}
-		}
-		b = b[:len(b)+o]
-		return b, nil
-	case 5, 6:
-		b := dst
-		end := len(b) + 177
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[177]byte)(b[len(b):end:end]), 0
-		if x.Session != 0 {
-			break
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
-		v[o+16] = 0                             // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+17:], 1) // one element
-		o += 21
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
-				break
-			}
-			{
-				s := []byte(x.Name)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
-				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Offset))
-				binary.BigEndian.PutUint64(v[o+12:], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+20:], uint32(x.MaxBytes))
-				o += 24
-			}
-		}
-		b = b[:len(b)+o]
-		return b, nil
-	case 7, 8:
-		b := dst
-		end := len(b) + 189
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[189]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
-		v[o+16] = 0 // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+17:], uint32(x.Session))
-		binary.BigEndian.PutUint32(v[o+21:], uint32(x.Epoch))
-		binary.BigEndian.PutUint32(v[o+25:], 1) // one element
-		o += 29
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
-				break
-			}
-			{
-				s := []byte(x.Name)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
-				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Offset))
-				binary.BigEndian.PutUint64(v[o+12:], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+20:], uint32(x.MaxBytes))
-				o += 24
-			}
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ForgottenTopicsData is empty
-		o += 4
-		b = b[:len(b)+o]
-		return b, nil
-	case 9, 10:
-		b := dst
-		end := len(b) + 193
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[193]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
-		v[o+16] = 0 // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+17:], uint32(x.Session))
-		binary.BigEndian.PutUint32(v[o+21:], uint32(x.Epoch))
-		binary.BigEndian.PutUint32(v[o+25:], 1) // one element
-		o += 29
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
-				break
-			}
-			{
-				s := []byte(x.Name)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
 				binary.BigEndian.PutUint32(v[o+4:], uint32(x.Epoch))
 				binary.BigEndian.PutUint64(v[o+8:], uint64(x.Offset))
-				binary.BigEndian.PutUint64(v[o+16:], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+24:], uint32(x.MaxBytes))
-				o += 28
+				binary.BigEndian.PutUint32(v[o+16:], 0xffffffff)         // LastFetchedEpoch
+				binary.BigEndian.PutUint64(v[o+20:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+28:], uint32(x.MaxBytes))
+				v[o+32] = 0 // no tagged fields
+				o += 33
 			}
 		}
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ForgottenTopicsData is empty
-		o += 4
+		v[o+0] = 0 // no tagged fields
+		v[o+1] = 1 // ForgottenTopicsData is empty
+		o += 2
+		{
+			s := []byte(x.Rack)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
 		b = b[:len(b)+o]
 		return b, nil
-	case 11:
+	case version >= 13 && version <= 14:
+		b := dst
+		end := len(b) + 206
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[206]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
+		v[o+16] = 0 // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:], uint32(x.Session))
+		binary.BigEndian.PutUint32(v[o+21:], uint32(x.Epoch))
+		v[o+25] = 2 // one element
+		o += 26
+		{
+			x := xx
+			_ = x
+			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
+				break
+			}
+			*(*[16]byte)(v[o+0:]) = x.ID
+			v[o+16] = 2 // one element
+			o += 17
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				binary.BigEndian.PutUint32(v[o+4:], uint32(x.Epoch))
+				binary.BigEndian.PutUint64(v[o+8:], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+16:], 0xffffffff)         // LastFetchedEpoch
+				binary.BigEndian.PutUint64(v[o+20:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+28:], uint32(x.MaxBytes))
+				v[o+32] = 0 // no tagged fields
+				o += 33
+			}
+		}
+		v[o+0] = 0 // no tagged fields
+		v[o+1] = 1 // ForgottenTopicsData is empty
+		o += 2
+		{
+			s := []byte(x.Rack)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 12:
+		b := dst
+		end := len(b) + 317
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[317]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
+		v[o+16] = 0 // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:], uint32(x.Session))
+		binary.BigEndian.PutUint32(v[o+21:], uint32(x.Epoch))
+		v[o+25] = 2 // one element
+		o += 26
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 2 // one element
+			o += 1
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				binary.BigEndian.PutUint32(v[o+4:], uint32(x.Epoch))
+				binary.BigEndian.PutUint64(v[o+8:], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+16:], 0xffffffff)         // LastFetchedEpoch
+				binary.BigEndian.PutUint64(v[o+20:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+28:], uint32(x.MaxBytes))
+				v[o+32] = 0 // no tagged fields
+				o += 33
+			}
+		}
+		v[o+0] = 0 // no tagged fields
+		v[o+1] = 1 // ForgottenTopicsData is empty
+		o += 2
+		{
+			s := []byte(x.Rack)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 11:
 		b := dst
 		end := len(b) + 321
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
 		v, o := (*[321]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
 		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
 		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
 		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
@@ -1793,7 +1742,7 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 		binary.BigEndian.PutUint32(v[o+25:], 1) // one element
 		o += 29
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
 			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
 				break
@@ -1811,7 +1760,7 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
-				x := &x.Partitions[0]
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
 				binary.BigEndian.PutUint32(v[o+4:], uint32(x.Epoch))
@@ -1835,13 +1784,15 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		b = b[:len(b)+o]
 		return b, nil
-	case 12:
+	case version >= 9 && version <= 10:
 		b := dst
-		end := len(b) + 317
+		end := len(b) + 193
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		v, o := (*[317]byte)(b[len(b):end:end]), 0
+		v, o := (*[193]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
 		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
 		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
 		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
@@ -1849,10 +1800,10 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 		v[o+16] = 0 // IsolationLevel
 		binary.BigEndian.PutUint32(v[o+17:], uint32(x.Session))
 		binary.BigEndian.PutUint32(v[o+21:], uint32(x.Epoch))
-		v[o+25] = 2 // one element
-		o += 26
+		binary.BigEndian.PutUint32(v[o+25:], 1) // one element
+		o += 29
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
 			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
 				break
@@ -1862,51 +1813,37 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			v[o+0] = 2 // one element
-			o += 1
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
 			{
-				x := &x.Partitions[0]
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
 				binary.BigEndian.PutUint32(v[o+4:], uint32(x.Epoch))
 				binary.BigEndian.PutUint64(v[o+8:], uint64(x.Offset))
-				binary.BigEndian.PutUint32(v[o+16:], 0xffffffff)         // LastFetchedEpoch
-				binary.BigEndian.PutUint64(v[o+20:], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+28:], uint32(x.MaxBytes))
-				v[o+32] = 0 // no tagged fields
-				o += 33
+				binary.BigEndian.PutUint64(v[o+16:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+24:], uint32(x.MaxBytes))
+				o += 28
 			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
 		}
-		v[o+0] = 1 // ForgottenTopicsData is empty
-		o += 1
-		{
-			s := []byte(x.Rack)
-			if len(s) > 126 {
-				break
-			}
-			v[o+0] = byte(len(s) + 1)
-			o += 1
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		v[o+0] = 0 // no tagged fields
-		o += 1
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ForgottenTopicsData is empty
+		o += 4
 		b = b[:len(b)+o]
 		return b, nil
-	case 13, 14:
+	case version >= 7 && version <= 8:
 		b := dst
-		end := len(b) + 206
+		end := len(b) + 189
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		v, o := (*[206]byte)(b[len(b):end:end]), 0
+		v, o := (*[189]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
 		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
 		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
 		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
@@ -1914,126 +1851,253 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 		v[o+16] = 0 // IsolationLevel
 		binary.BigEndian.PutUint32(v[o+17:], uint32(x.Session))
 		binary.BigEndian.PutUint32(v[o+21:], uint32(x.Epoch))
-		v[o+25] = 2 // one element
-		o += 26
+		binary.BigEndian.PutUint32(v[o+25:], 1) // one element
+		o += 29
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
-			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
 				break
 			}
-			*(*[16]byte)(v[o+0:]) = x.ID
-			v[o+16] = 2 // one element
-			o += 17
 			{
-				x := &x.Partitions[0]
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
-				binary.BigEndian.PutUint32(v[o+4:], uint32(x.Epoch))
-				binary.BigEndian.PutUint64(v[o+8:], uint64(x.Offset))
-				binary.BigEndian.PutUint32(v[o+16:], 0xffffffff)         // LastFetchedEpoch
-				binary.BigEndian.PutUint64(v[o+20:], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+28:], uint32(x.MaxBytes))
-				v[o+32] = 0 // no tagged fields
-				o += 33
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+12:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+20:], uint32(x.MaxBytes))
+				o += 24
 			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
 		}
-		v[o+0] = 1 // ForgottenTopicsData is empty
-		o += 1
-		{
-			s := []byte(x.Rack)
-			if len(s) > 126 {
-				break
-			}
-			v[o+0] = byte(len(s) + 1)
-			o += 1
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		v[o+0] = 0 // no tagged fields
-		o += 1
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ForgottenTopicsData is empty
+		o += 4
 		b = b[:len(b)+o]
 		return b, nil
-	case 15, 16, 17, 18:
+	case version >= 5 && version <= 6:
 		b := dst
-		end := len(b) + 202
+		end := len(b) + 177
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		v, o := (*[202]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MaxBytes))
-		v[o+12] = 0 // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+13:], uint32(x.Session))
-		binary.BigEndian.PutUint32(v[o+17:], uint32(x.Epoch))
-		v[o+21] = 2 // one element
-		o += 22
+		v, o := (*[177]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		if x.Session != 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
+		v[o+16] = 0                             // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:], 1) // one element
+		o += 21
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
-			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
 				break
 			}
-			*(*[16]byte)(v[o+0:]) = x.ID
-			v[o+16] = 2 // one element
-			o += 17
 			{
-				x := &x.Partitions[0]
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
-				binary.BigEndian.PutUint32(v[o+4:], uint32(x.Epoch))
-				binary.BigEndian.PutUint64(v[o+8:], uint64(x.Offset))
-				binary.BigEndian.PutUint32(v[o+16:], 0xffffffff)         // LastFetchedEpoch
-				binary.BigEndian.PutUint64(v[o+20:], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+28:], uint32(x.MaxBytes))
-				v[o+32] = 0 // no tagged fields
-				o += 33
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+12:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+20:], uint32(x.MaxBytes))
+				o += 24
 			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
 		}
-		v[o+0] = 1 // ForgottenTopicsData is empty
-		o += 1
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 4:
+		b := dst
+		end := len(b) + 169
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[169]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		if x.Session != 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
+		v[o+16] = 0                             // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:], 1) // one element
+		o += 21
 		{
-			s := []byte(x.Rack)
-			if len(s) > 126 {
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
 				break
 			}
-			v[o+0] = byte(len(s) + 1)
-			o += 1
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
+				o += 16
+			}
 		}
-		v[o+0] = 0 // no tagged fields
-		o += 1
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 3:
+		b := dst
+		end := len(b) + 168
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[168]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		if x.Session != 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
+		binary.BigEndian.PutUint32(v[o+16:], 1) // one element
+		o += 20
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
+				o += 16
+			}
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	case version >= 0 && version <= 2:
+		b := dst
+		end := len(b) + 164
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[164]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		if x.Session != 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:], 1) // one element
+		o += 16
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
+				o += 16
+			}
+		}
 		b = b[:len(b)+o]
 		return b, nil
 	}
 	var b []byte // stays nil if a field can't be written
-	switch version {
-	case 0, 1, 2:
-		b = append_fetchRequest_v0(dst, x)
-	case 3:
-		b = append_fetchRequest_v3(dst, x)
-	case 4:
-		b = append_fetchRequest_v4(dst, x)
-	case 5, 6:
-		b = append_fetchRequest_v5(dst, x)
-	case 7, 8:
-		b = append_fetchRequest_v7(dst, x)
-	case 9, 10:
-		b = append_fetchRequest_v9(dst, x)
-	case 11:
-		b = append_fetchRequest_v11(dst, x)
-	case 12:
-		b = append_fetchRequest_v12(dst, x)
-	case 13, 14:
-		b = append_fetchRequest_v13(dst, x)
-	case 15, 16, 17, 18:
+	switch {
+	case version >= 15 && version <= 18:
 		b = append_fetchRequest_v15(dst, x)
+	case version >= 13 && version <= 14:
+		b = append_fetchRequest_v13(dst, x)
+	case version == 12:
+		b = append_fetchRequest_v12(dst, x)
+	case version == 11:
+		b = append_fetchRequest_v11(dst, x)
+	case version >= 9 && version <= 10:
+		b = append_fetchRequest_v9(dst, x)
+	case version >= 7 && version <= 8:
+		b = append_fetchRequest_v7(dst, x)
+	case version >= 5 && version <= 6:
+		b = append_fetchRequest_v5(dst, x)
+	case version == 4:
+		b = append_fetchRequest_v4(dst, x)
+	case version == 3:
+		b = append_fetchRequest_v3(dst, x)
+	case version >= 0 && version <= 2:
+		b = append_fetchRequest_v0(dst, x)
 	}
 	if b == nil {
 		return append_fetchRequest_fallback(dst, x, version)
@@ -2044,397 +2108,257 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendRequest with x as the body, but faster.
 // A local x stays on the stack.
 func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	version := h.Version
 	stored := 0 // the header is written only once, since its fields may lie in dst
-	switch h.Version {
-	case 0, 1, 2:
+	switch {
+	case version >= 15 && version <= 18:
 		b := dst
-		end := len(b) + 304
+		end := len(b) + 343
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		v, o := (*[304]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 1<<16|uint32(h.Version))
+		v, o := (*[343]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		v[o+4] = 0 // the API key
+		v[o+5] = 1 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
 		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
+		id := h.ClientID
+		if len(id) > 126 {
+			break
 		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
+		v[o+0] = 0 // no tagged fields in the header
+		o += 1
 		stored = o
-		if x.Session != 0 {
-			break
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+12:], 1) // one element
-		o += 16
+		binary.BigEndian.PutUint32(v[o+0:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MaxBytes))
+		v[o+12] = 0 // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+13:], uint32(x.Session))
+		binary.BigEndian.PutUint32(v[o+17:], uint32(x.Epoch))
+		v[o+21] = 2 // one element
+		o += 22
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
-			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
 				break
 			}
+			*(*[16]byte)(v[o+0:]) = x.ID
+			v[o+16] = 2 // one element
+			o += 17
 			{
-				s := []byte(x.Name)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
-				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Offset))
-				binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
-				o += 16
-			}
-		}
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 3:
-		b := dst
-		end := len(b) + 308
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[308]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 1<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
-		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		stored = o
-		if x.Session != 0 {
-			break
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
-		binary.BigEndian.PutUint32(v[o+16:], 1) // one element
-		o += 20
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
-				break
-			}
-			{
-				s := []byte(x.Name)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
-				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Offset))
-				binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
-				o += 16
-			}
-		}
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 4:
-		b := dst
-		end := len(b) + 309
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[309]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 1<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
-		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		stored = o
-		if x.Session != 0 {
-			break
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
-		v[o+16] = 0                             // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+17:], 1) // one element
-		o += 21
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
-				break
-			}
-			{
-				s := []byte(x.Name)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
-				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Offset))
-				binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
-				o += 16
-			}
-		}
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 5, 6:
-		b := dst
-		end := len(b) + 317
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[317]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 1<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
-		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		stored = o
-		if x.Session != 0 {
-			break
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
-		v[o+16] = 0                             // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+17:], 1) // one element
-		o += 21
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
-				break
-			}
-			{
-				s := []byte(x.Name)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
-				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Offset))
-				binary.BigEndian.PutUint64(v[o+12:], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+20:], uint32(x.MaxBytes))
-				o += 24
-			}
-		}
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 7, 8:
-		b := dst
-		end := len(b) + 329
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[329]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 1<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
-		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		stored = o
-		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
-		v[o+16] = 0 // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+17:], uint32(x.Session))
-		binary.BigEndian.PutUint32(v[o+21:], uint32(x.Epoch))
-		binary.BigEndian.PutUint32(v[o+25:], 1) // one element
-		o += 29
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
-				break
-			}
-			{
-				s := []byte(x.Name)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
-				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Offset))
-				binary.BigEndian.PutUint64(v[o+12:], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+20:], uint32(x.MaxBytes))
-				o += 24
-			}
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ForgottenTopicsData is empty
-		o += 4
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 9, 10:
-		b := dst
-		end := len(b) + 333
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[333]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 1<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
-		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		stored = o
-		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
-		v[o+16] = 0 // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+17:], uint32(x.Session))
-		binary.BigEndian.PutUint32(v[o+21:], uint32(x.Epoch))
-		binary.BigEndian.PutUint32(v[o+25:], 1) // one element
-		o += 29
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
-				break
-			}
-			{
-				s := []byte(x.Name)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
 				binary.BigEndian.PutUint32(v[o+4:], uint32(x.Epoch))
 				binary.BigEndian.PutUint64(v[o+8:], uint64(x.Offset))
-				binary.BigEndian.PutUint64(v[o+16:], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+24:], uint32(x.MaxBytes))
-				o += 28
+				binary.BigEndian.PutUint32(v[o+16:], 0xffffffff)         // LastFetchedEpoch
+				binary.BigEndian.PutUint64(v[o+20:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+28:], uint32(x.MaxBytes))
+				v[o+32] = 0 // no tagged fields
+				o += 33
 			}
 		}
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ForgottenTopicsData is empty
-		o += 4
+		v[o+0] = 0 // no tagged fields
+		v[o+1] = 1 // ForgottenTopicsData is empty
+		o += 2
+		{
+			s := []byte(x.Rack)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
-	case 11:
+	case version >= 13 && version <= 14:
+		b := dst
+		end := len(b) + 347
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[347]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		v[o+4] = 0 // the API key
+		v[o+5] = 1 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
+		o += 12
+		id := h.ClientID
+		if len(id) > 126 {
+			break
+		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
+		v[o+0] = 0 // no tagged fields in the header
+		o += 1
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
+		v[o+16] = 0 // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:], uint32(x.Session))
+		binary.BigEndian.PutUint32(v[o+21:], uint32(x.Epoch))
+		v[o+25] = 2 // one element
+		o += 26
+		{
+			x := xx
+			_ = x
+			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
+				break
+			}
+			*(*[16]byte)(v[o+0:]) = x.ID
+			v[o+16] = 2 // one element
+			o += 17
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				binary.BigEndian.PutUint32(v[o+4:], uint32(x.Epoch))
+				binary.BigEndian.PutUint64(v[o+8:], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+16:], 0xffffffff)         // LastFetchedEpoch
+				binary.BigEndian.PutUint64(v[o+20:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+28:], uint32(x.MaxBytes))
+				v[o+32] = 0 // no tagged fields
+				o += 33
+			}
+		}
+		v[o+0] = 0 // no tagged fields
+		v[o+1] = 1 // ForgottenTopicsData is empty
+		o += 2
+		{
+			s := []byte(x.Rack)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 12:
+		b := dst
+		end := len(b) + 458
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[458]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		v[o+4] = 0 // the API key
+		v[o+5] = 1 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
+		o += 12
+		id := h.ClientID
+		if len(id) > 126 {
+			break
+		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
+		v[o+0] = 0 // no tagged fields in the header
+		o += 1
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
+		v[o+16] = 0 // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:], uint32(x.Session))
+		binary.BigEndian.PutUint32(v[o+21:], uint32(x.Epoch))
+		v[o+25] = 2 // one element
+		o += 26
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 2 // one element
+			o += 1
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				binary.BigEndian.PutUint32(v[o+4:], uint32(x.Epoch))
+				binary.BigEndian.PutUint64(v[o+8:], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+16:], 0xffffffff)         // LastFetchedEpoch
+				binary.BigEndian.PutUint64(v[o+20:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+28:], uint32(x.MaxBytes))
+				v[o+32] = 0 // no tagged fields
+				o += 33
+			}
+		}
+		v[o+0] = 0 // no tagged fields
+		v[o+1] = 1 // ForgottenTopicsData is empty
+		o += 2
+		{
+			s := []byte(x.Rack)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 11:
 		b := dst
 		end := len(b) + 461
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
 		v, o := (*[461]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 1<<16|uint32(h.Version))
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		v[o+4] = 0 // the API key
+		v[o+5] = 1 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
 		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
+		id := h.ClientID
+		if len(id) > 126 {
+			break
 		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
 		stored = o
 		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
 		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
@@ -2446,7 +2370,7 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		binary.BigEndian.PutUint32(v[o+25:], 1) // one element
 		o += 29
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
 			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
 				break
@@ -2464,7 +2388,7 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
-				x := &x.Partitions[0]
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
 				binary.BigEndian.PutUint32(v[o+4:], uint32(x.Epoch))
@@ -2486,31 +2410,30 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
-	case 12:
+	case version >= 9 && version <= 10:
 		b := dst
-		end := len(b) + 458
+		end := len(b) + 333
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		v, o := (*[458]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 1<<16|uint32(h.Version))
+		v, o := (*[333]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		v[o+4] = 0 // the API key
+		v[o+5] = 1 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
 		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
+		id := h.ClientID
+		if len(id) > 126 {
+			break
 		}
-		v[o+0] = 0 // no tagged fields in the header
-		o += 1
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
 		stored = o
 		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
 		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
@@ -2519,10 +2442,10 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		v[o+16] = 0 // IsolationLevel
 		binary.BigEndian.PutUint32(v[o+17:], uint32(x.Session))
 		binary.BigEndian.PutUint32(v[o+21:], uint32(x.Epoch))
-		v[o+25] = 2 // one element
-		o += 26
+		binary.BigEndian.PutUint32(v[o+25:], 1) // one element
+		o += 29
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
 			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
 				break
@@ -2532,67 +2455,50 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 				if len(s) > 126 {
 					break
 				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			v[o+0] = 2 // one element
-			o += 1
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
 			{
-				x := &x.Partitions[0]
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
 				binary.BigEndian.PutUint32(v[o+4:], uint32(x.Epoch))
 				binary.BigEndian.PutUint64(v[o+8:], uint64(x.Offset))
-				binary.BigEndian.PutUint32(v[o+16:], 0xffffffff)         // LastFetchedEpoch
-				binary.BigEndian.PutUint64(v[o+20:], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+28:], uint32(x.MaxBytes))
-				v[o+32] = 0 // no tagged fields
-				o += 33
+				binary.BigEndian.PutUint64(v[o+16:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+24:], uint32(x.MaxBytes))
+				o += 28
 			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
 		}
-		v[o+0] = 1 // ForgottenTopicsData is empty
-		o += 1
-		{
-			s := []byte(x.Rack)
-			if len(s) > 126 {
-				break
-			}
-			v[o+0] = byte(len(s) + 1)
-			o += 1
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		v[o+0] = 0 // no tagged fields
-		o += 1
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ForgottenTopicsData is empty
+		o += 4
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
-	case 13, 14:
+	case version >= 7 && version <= 8:
 		b := dst
-		end := len(b) + 347
+		end := len(b) + 329
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		v, o := (*[347]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 1<<16|uint32(h.Version))
+		v, o := (*[329]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		v[o+4] = 0 // the API key
+		v[o+5] = 1 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
 		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
+		id := h.ClientID
+		if len(id) > 126 {
+			break
 		}
-		v[o+0] = 0 // no tagged fields in the header
-		o += 1
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
 		stored = o
 		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
 		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
@@ -2601,120 +2507,286 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		v[o+16] = 0 // IsolationLevel
 		binary.BigEndian.PutUint32(v[o+17:], uint32(x.Session))
 		binary.BigEndian.PutUint32(v[o+21:], uint32(x.Epoch))
-		v[o+25] = 2 // one element
-		o += 26
+		binary.BigEndian.PutUint32(v[o+25:], 1) // one element
+		o += 29
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
-			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
 				break
 			}
-			*(*[16]byte)(v[o+0:]) = x.ID
-			v[o+16] = 2 // one element
-			o += 17
 			{
-				x := &x.Partitions[0]
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
-				binary.BigEndian.PutUint32(v[o+4:], uint32(x.Epoch))
-				binary.BigEndian.PutUint64(v[o+8:], uint64(x.Offset))
-				binary.BigEndian.PutUint32(v[o+16:], 0xffffffff)         // LastFetchedEpoch
-				binary.BigEndian.PutUint64(v[o+20:], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+28:], uint32(x.MaxBytes))
-				v[o+32] = 0 // no tagged fields
-				o += 33
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+12:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+20:], uint32(x.MaxBytes))
+				o += 24
 			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
 		}
-		v[o+0] = 1 // ForgottenTopicsData is empty
-		o += 1
-		{
-			s := []byte(x.Rack)
-			if len(s) > 126 {
-				break
-			}
-			v[o+0] = byte(len(s) + 1)
-			o += 1
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		v[o+0] = 0 // no tagged fields
-		o += 1
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ForgottenTopicsData is empty
+		o += 4
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
-	case 15, 16, 17, 18:
+	case version >= 5 && version <= 6:
 		b := dst
-		end := len(b) + 343
+		end := len(b) + 317
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		v, o := (*[343]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 1<<16|uint32(h.Version))
+		v, o := (*[317]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		v[o+4] = 0 // the API key
+		v[o+5] = 1 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
 		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
+		id := h.ClientID
+		if len(id) > 126 {
+			break
 		}
-		v[o+0] = 0 // no tagged fields in the header
-		o += 1
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
 		stored = o
-		binary.BigEndian.PutUint32(v[o+0:], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MaxBytes))
-		v[o+12] = 0 // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+13:], uint32(x.Session))
-		binary.BigEndian.PutUint32(v[o+17:], uint32(x.Epoch))
-		v[o+21] = 2 // one element
-		o += 22
+		if x.Session != 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
+		v[o+16] = 0                             // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:], 1) // one element
+		o += 21
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
-			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
 				break
 			}
-			*(*[16]byte)(v[o+0:]) = x.ID
-			v[o+16] = 2 // one element
-			o += 17
 			{
-				x := &x.Partitions[0]
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
-				binary.BigEndian.PutUint32(v[o+4:], uint32(x.Epoch))
-				binary.BigEndian.PutUint64(v[o+8:], uint64(x.Offset))
-				binary.BigEndian.PutUint32(v[o+16:], 0xffffffff)         // LastFetchedEpoch
-				binary.BigEndian.PutUint64(v[o+20:], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+28:], uint32(x.MaxBytes))
-				v[o+32] = 0 // no tagged fields
-				o += 33
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+12:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+20:], uint32(x.MaxBytes))
+				o += 24
 			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
 		}
-		v[o+0] = 1 // ForgottenTopicsData is empty
-		o += 1
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 4:
+		b := dst
+		end := len(b) + 309
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[309]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		v[o+4] = 0 // the API key
+		v[o+5] = 1 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
+		o += 12
+		id := h.ClientID
+		if len(id) > 126 {
+			break
+		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
+		stored = o
+		if x.Session != 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
+		v[o+16] = 0                             // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:], 1) // one element
+		o += 21
 		{
-			s := []byte(x.Rack)
-			if len(s) > 126 {
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
 				break
 			}
-			v[o+0] = byte(len(s) + 1)
-			o += 1
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
+				o += 16
+			}
 		}
-		v[o+0] = 0 // no tagged fields
-		o += 1
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case version == 3:
+		b := dst
+		end := len(b) + 308
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[308]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		v[o+4] = 0 // the API key
+		v[o+5] = 1 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
+		o += 12
+		id := h.ClientID
+		if len(id) > 126 {
+			break
+		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
+		stored = o
+		if x.Session != 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
+		binary.BigEndian.PutUint32(v[o+16:], 1) // one element
+		o += 20
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
+				o += 16
+			}
+		}
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
+		return b, nil
+	case version >= 0 && version <= 2:
+		b := dst
+		end := len(b) + 304
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[304]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		v[o+4] = 0 // the API key
+		v[o+5] = 1 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
+		o += 12
+		id := h.ClientID
+		if len(id) > 126 {
+			break
+		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
+		stored = o
+		if x.Session != 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:], 1) // one element
+		o += 16
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.Partition))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+12:], uint32(x.MaxBytes))
+				o += 16
+			}
+		}
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
 		return b, nil
 	}
 	head := dst[:len(dst)+stored]
@@ -2728,32 +2800,32 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		}
 	}
 	var b []byte // stays nil if a field can't be written
-	switch h.Version {
-	case 0, 1, 2:
-		b = append_fetchRequest_v0(head, x)
-	case 3:
-		b = append_fetchRequest_v3(head, x)
-	case 4:
-		b = append_fetchRequest_v4(head, x)
-	case 5, 6:
-		b = append_fetchRequest_v5(head, x)
-	case 7, 8:
-		b = append_fetchRequest_v7(head, x)
-	case 9, 10:
-		b = append_fetchRequest_v9(head, x)
-	case 11:
-		b = append_fetchRequest_v11(head, x)
-	case 12:
-		b = append_fetchRequest_v12(head, x)
-	case 13, 14:
-		b = append_fetchRequest_v13(head, x)
-	case 15, 16, 17, 18:
+	switch {
+	case version >= 15 && version <= 18:
 		b = append_fetchRequest_v15(head, x)
+	case version >= 13 && version <= 14:
+		b = append_fetchRequest_v13(head, x)
+	case version == 12:
+		b = append_fetchRequest_v12(head, x)
+	case version == 11:
+		b = append_fetchRequest_v11(head, x)
+	case version >= 9 && version <= 10:
+		b = append_fetchRequest_v9(head, x)
+	case version >= 7 && version <= 8:
+		b = append_fetchRequest_v7(head, x)
+	case version >= 5 && version <= 6:
+		b = append_fetchRequest_v5(head, x)
+	case version == 4:
+		b = append_fetchRequest_v4(head, x)
+	case version == 3:
+		b = append_fetchRequest_v3(head, x)
+	case version >= 0 && version <= 2:
+		b = append_fetchRequest_v0(head, x)
 	}
 	if kwPutSize(b, len(dst)) {
 		return b, nil
 	}
-	b, err := x.AppendTo(head, h.Version)
+	b, err := x.AppendTo(head, version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -2879,8 +2951,8 @@ func (*heartbeatRequest) MessageName() string { return "HeartbeatRequest" }
 // it returns dst as it was, and an error that names the field. No slice in x may lie in the
 // spare capacity of dst.
 func (x *heartbeatRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
-	switch version {
-	case 0, 1, 2:
+	switch {
+	case version == 4:
 		b := dst
 		end := len(b) + 260
 		if x == nil || uint(end) > uint(cap(b)) {
@@ -2892,8 +2964,8 @@ func (x *heartbeatRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
+			v[o+0] = byte(len(s) + 1)
+			o += 1
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
@@ -2904,14 +2976,17 @@ func (x *heartbeatRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
+			v[o+0] = byte(len(s) + 1)
+			o += 1
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
+		v[o+0] = 0 // GroupInstanceID is null
+		v[o+1] = 0 // no tagged fields
+		o += 2
 		b = b[:len(b)+o]
 		return b, nil
-	case 3:
+	case version == 3:
 		b := dst
 		end := len(b) + 262
 		if x == nil || uint(end) > uint(cap(b)) {
@@ -2944,7 +3019,7 @@ func (x *heartbeatRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 		o += 2
 		b = b[:len(b)+o]
 		return b, nil
-	case 4:
+	case version >= 0 && version <= 2:
 		b := dst
 		end := len(b) + 260
 		if x == nil || uint(end) > uint(cap(b)) {
@@ -2956,8 +3031,8 @@ func (x *heartbeatRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 			if len(s) > 126 {
 				break
 			}
-			v[o+0] = byte(len(s) + 1)
-			o += 1
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
@@ -2968,25 +3043,22 @@ func (x *heartbeatRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 			if len(s) > 126 {
 				break
 			}
-			v[o+0] = byte(len(s) + 1)
-			o += 1
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		v[o+0] = 0 // GroupInstanceID is null
-		v[o+1] = 0 // no tagged fields
-		o += 2
 		b = b[:len(b)+o]
 		return b, nil
 	}
 	var b []byte // stays nil if a field can't be written
-	switch version {
-	case 0, 1, 2:
-		b = append_heartbeatRequest_v0(dst, x)
-	case 3:
-		b = append_heartbeatRequest_v3(dst, x)
-	case 4:
+	switch {
+	case version == 4:
 		b = append_heartbeatRequest_v4(dst, x)
+	case version == 3:
+		b = append_heartbeatRequest_v3(dst, x)
+	case version >= 0 && version <= 2:
+		b = append_heartbeatRequest_v0(dst, x)
 	}
 	if b == nil {
 		return append_heartbeatRequest_fallback(dst, x, version)
@@ -2997,122 +3069,28 @@ func (x *heartbeatRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendRequest with x as the body, but faster.
 // A local x stays on the stack.
 func (x *heartbeatRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	version := h.Version
 	stored := 0 // the header is written only once, since its fields may lie in dst
-	switch h.Version {
-	case 0, 1, 2:
-		b := dst
-		end := len(b) + 400
-		if x == nil || h.Key != fastcodec.Heartbeat || kwTagged(h) || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[400]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 12<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
-		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		stored = o
-		{
-			s := []byte(x.Group)
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		binary.BigEndian.PutUint32(v[o+0:], uint32(x.Generation))
-		o += 4
-		{
-			s := []byte(x.Member)
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 3:
-		b := dst
-		end := len(b) + 402
-		if x == nil || h.Key != fastcodec.Heartbeat || kwTagged(h) || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[402]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 12<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
-		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		stored = o
-		{
-			s := []byte(x.Group)
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		binary.BigEndian.PutUint32(v[o+0:], uint32(x.Generation))
-		o += 4
-		{
-			s := []byte(x.Member)
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		binary.BigEndian.PutUint16(v[o+0:], 0xffff) // GroupInstanceID is null
-		o += 2
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 4:
+	switch {
+	case version == 4:
 		b := dst
 		end := len(b) + 401
 		if x == nil || h.Key != fastcodec.Heartbeat || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
 		v, o := (*[401]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 12<<16|uint32(h.Version))
+		v[o+4] = 0  // the API key
+		v[o+5] = 12 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
 		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
+		id := h.ClientID
+		if len(id) > 126 {
+			break
 		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
 		v[o+0] = 0 // no tagged fields in the header
 		o += 1
 		stored = o
@@ -3141,8 +3119,100 @@ func (x *heartbeatRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderDat
 		v[o+0] = 0 // GroupInstanceID is null
 		v[o+1] = 0 // no tagged fields
 		o += 2
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case version == 3:
+		b := dst
+		end := len(b) + 402
+		if x == nil || h.Key != fastcodec.Heartbeat || kwTagged(h) || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[402]byte)(b[len(b):end:end]), 0
+		v[o+4] = 0  // the API key
+		v[o+5] = 12 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
+		o += 12
+		id := h.ClientID
+		if len(id) > 126 {
+			break
+		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
+		stored = o
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:], uint32(x.Generation))
+		o += 4
+		{
+			s := []byte(x.Member)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint16(v[o+0:], 0xffff) // GroupInstanceID is null
+		o += 2
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
+		return b, nil
+	case version >= 0 && version <= 2:
+		b := dst
+		end := len(b) + 400
+		if x == nil || h.Key != fastcodec.Heartbeat || kwTagged(h) || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[400]byte)(b[len(b):end:end]), 0
+		v[o+4] = 0  // the API key
+		v[o+5] = 12 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
+		o += 12
+		id := h.ClientID
+		if len(id) > 126 {
+			break
+		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
+		stored = o
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:], uint32(x.Generation))
+		o += 4
+		{
+			s := []byte(x.Member)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
 		return b, nil
 	}
 	head := dst[:len(dst)+stored]
@@ -3156,18 +3226,18 @@ func (x *heartbeatRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderDat
 		}
 	}
 	var b []byte // stays nil if a field can't be written
-	switch h.Version {
-	case 0, 1, 2:
-		b = append_heartbeatRequest_v0(head, x)
-	case 3:
-		b = append_heartbeatRequest_v3(head, x)
-	case 4:
+	switch {
+	case version == 4:
 		b = append_heartbeatRequest_v4(head, x)
+	case version == 3:
+		b = append_heartbeatRequest_v3(head, x)
+	case version >= 0 && version <= 2:
+		b = append_heartbeatRequest_v0(head, x)
 	}
 	if kwPutSize(b, len(dst)) {
 		return b, nil
 	}
-	b, err := x.AppendTo(head, h.Version)
+	b, err := x.AppendTo(head, version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -3249,6 +3319,7 @@ func kwString(b, s []byte, compact bool) []byte {
 
 // kwPut copies s, which must fit, to d. It is for small messages, and takes all strings
 // whose compact length has one byte. In kwString, it would add a tenth to the instructions for a list.
+// At an offset that depends on n, two moves of 8 bytes take fewer instructions than one of 16.
 func kwPut(d *[126]byte, s []byte) {
 	kwInlineAgain(func() {
 		switch n := len(s); {
@@ -3262,9 +3333,11 @@ func kwPut(d *[126]byte, s []byte) {
 					*(*[16]byte)(d[n-64 : n]) = [16]byte(s[n-64:])
 					*(*[16]byte)(d[n-48 : n]) = [16]byte(s[n-48:])
 				}
-				*(*[16]byte)(d[n-32 : n]) = [16]byte(s[n-32:])
+				*(*[8]byte)(d[n-32 : n]) = [8]byte(s[n-32:])
+				*(*[8]byte)(d[n-24 : n]) = [8]byte(s[n-24:])
 			}
-			*(*[16]byte)(d[n-16 : n]) = [16]byte(s[n-16:])
+			*(*[8]byte)(d[n-16 : n]) = [8]byte(s[n-16:])
+			*(*[8]byte)(d[n-8 : n]) = [8]byte(s[n-8:])
 		case n > 8:
 			*(*[8]byte)(d[:]) = [8]byte(s)
 			*(*[8]byte)(d[n-8 : n]) = [8]byte(s[n-8:])
@@ -3277,29 +3350,31 @@ func kwPut(d *[126]byte, s []byte) {
 	})
 }
 
-// kwPutID is like kwPut for a client id, which may overlap d: a relay may write over the frame that it has read.
-func kwPutID(d *[126]byte, id []byte) {
+// kwPutID stores a client id after its length. The id may overlap w, since a relay may write over
+// the frame that it has read, so each case loads the end of the id before it moves the start.
+func kwPutID(w *[128]byte, id []byte) {
 	kwInlineAgain(func() {
-		order := binary.NativeEndian
+		w[0], w[1] = 0, byte(len(id))
 		switch n := len(id); {
 		case n > 32:
-			copy(d[:], id)
+			copy(w[2:], id)
 		case n >= 16:
-			w, x, y, z := order.Uint64(id), order.Uint64(id[8:16]), order.Uint64(id[n-16:n]), order.Uint64(id[n-8:n])
-			order.PutUint64(d[:], w)
-			order.PutUint64(d[8:], x)
-			order.PutUint64(d[n-16:], y)
-			order.PutUint64(d[n-8:], z)
+			y, z := [8]byte(id[n-16:]), [8]byte(id[n-8:])
+			*(*[16]byte)(w[2:]) = [16]byte(id)
+			*(*[8]byte)(w[2+n-16:]) = y
+			*(*[8]byte)(w[2+n-8:]) = z
 		case n >= 8:
-			first, last := order.Uint64(id), order.Uint64(id[n-8:])
-			order.PutUint64(d[:], first)
-			order.PutUint64(d[n-8:], last)
+			last := [8]byte(id[n-8:])
+			*(*[8]byte)(w[2:]) = [8]byte(id)
+			*(*[8]byte)(w[2+n-8:]) = last
 		case n >= 4:
-			first, last := order.Uint32(id), order.Uint32(id[n-4:])
-			order.PutUint32(d[:], first)
-			order.PutUint32(d[n-4:], last)
+			last := [4]byte(id[n-4:])
+			*(*[4]byte)(w[2:]) = [4]byte(id)
+			*(*[4]byte)(w[2+n-4:]) = last
 		case n > 0:
-			d[0], d[n/2], d[n-1] = id[0], id[n/2], id[n-1]
+			w[2], w[2+n/2], w[2+n-1] = id[0], id[n/2], id[n-1]
+		case id == nil:
+			w[0], w[1] = 0xff, 0xff
 		}
 	})
 }
@@ -3375,8 +3450,7 @@ func kwPutRequestHeader(b []byte, h *fastcodec.RequestHeaderData, key fastcodec.
 		binary.BigEndian.PutUint16(w[4:], uint16(key))
 		binary.BigEndian.PutUint16(w[6:], uint16(version))
 		binary.BigEndian.PutUint32(w[8:], uint32(h.CorrelationID))
-		binary.BigEndian.PutUint16(w[12:], uint16(len(id)-kwBit(id == nil)))
-		kwPutID((*[126]byte)(w[14:]), id)
+		kwPutID((*[128]byte)(w[12:]), id)
 		n := 14 + len(id)
 		if version >= tagged {
 			w[n] = 0

@@ -23,8 +23,8 @@ func (o *output) methods(t *target) {
 		stable.Max-- // a later release of the library may write it differently
 	}
 	// general returns the statement that sets b to a buffer with the body appended, or to nil.
-	general := func(version, buffer string) string {
-		return switchOf(version, stable, func(v int16) string {
+	general := func(buffer string) string {
+		return switchOf(stable, func(v int16) string {
 			return fmt.Sprintf("b = %s(%s, x)", o.appendFunction(t, t.root, types.NewPointer(t.typ), v), buffer)
 		})
 	}
@@ -36,10 +36,10 @@ func (o *output) methods(t *target) {
 		"$SIDE", sideOf(t.message),
 		"$HEADERS", fmt.Sprintf("%d, %d, %d", first, tagged, stable.Max),
 		"$FALLBACK", t.fallbackName(),
-		"$SMALL_BODY\n", switchOf("version", stable, func(v int16) string { return o.smallCase(t, v, false) }),
-		"$SMALL_FRAME\n", switchOf("h.Version", stable, func(v int16) string { return o.smallCase(t, v, true) }),
-		"$BODY\n", general("version", "dst"),
-		"$FRAME_BODY\n", general("h.Version", "head"),
+		"$SMALL_BODY\n", switchOf(stable, func(v int16) string { return o.smallCase(t, v, false) }),
+		"$SMALL_FRAME\n", switchOf(stable, func(v int16) string { return o.smallCase(t, v, true) }),
+		"$BODY\n", general("dst"),
+		"$FRAME_BODY\n", general("head"),
 		"fastcodec.", o.codec+".",
 	).Replace(methodsForm))
 }
@@ -66,6 +66,7 @@ func (x *$TYPE) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.Append$SIDE with x as the body, but faster.
 // A local x stays on the stack.
 func (x *$TYPE) AppendFrame(dst []byte, h *fastcodec.$SIDEHeaderData) ([]byte, error) {
+	version := h.Version
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	$SMALL_FRAME
 	head := dst[:len(dst)+stored]
@@ -83,32 +84,36 @@ func (x *$TYPE) AppendFrame(dst []byte, h *fastcodec.$SIDEHeaderData) ([]byte, e
 	if kwPutSize(b, len(dst)) {
 		return b, nil
 	}
-	b, err := x.AppendTo(head, h.Version)
+	b, err := x.AppendTo(head, version)
 	return kwEndFrame(b, len(dst), err)
 }
 
 `
 
-// switchOf returns a switch on a version, or "" if no version has statements. Versions share a case
-// if their statements are the same.
-func switchOf(version string, all schema.Versions, statements func(version int16) string) string {
-	var texts []string
-	versions := map[string][]string{}
+// switchOf returns a switch on the variable version, or "" if no version has statements. Adjacent versions
+// share a case if their statements are the same. The newest, which most peers use, are tested first.
+func switchOf(all schema.Versions, statements func(version int16) string) string {
+	var texts []string // by version
 	for v := all.Min; v <= all.Max; v++ {
-		text := statements(v)
-		if versions[text] == nil && text != "" {
-			texts = append(texts, text)
-		}
-		versions[text] = append(versions[text], fmt.Sprint(v))
+		texts = append(texts, statements(v))
 	}
-	if texts == nil {
+	var cases code
+	for last := len(texts) - 1; last >= 0; {
+		first := last
+		for first > 0 && texts[first-1] == texts[last] {
+			first--
+		}
+		switch low, high := int(all.Min)+first, int(all.Min)+last; {
+		case texts[last] == "":
+		case low == high:
+			cases.line("case version == %d:\n%s", low, texts[last])
+		default:
+			cases.line("case version >= %d && version <= %d:\n%s", low, high, texts[last])
+		}
+		last = first - 1
+	}
+	if cases.Len() == 0 {
 		return ""
 	}
-	var c code
-	c.line("switch %s {", version)
-	for _, text := range texts {
-		c.line("case %s:\n%s", strings.Join(versions[text], ", "), text)
-	}
-	c.line("}")
-	return c.String()
+	return "switch {\n" + cases.String() + "}\n"
 }

@@ -62,7 +62,7 @@ func TestUnstableVersionIsLeftToTheLibrary(t *testing.T) {
 	t.Parallel()
 	dir := newModule(t, files{"a.go": `package user
 		type id struct{ _ struct{} 'kafka:"ThrottleTimeMs ErrorCode ProducerID ProducerEpoch OngoingTxnProducerID OngoingTxnProducerEpoch"' }`})
-	if text := generated(t, dir, "id=InitProducerIdResponse"); !strings.Contains(text, "case 2, 3, 4, 5:") || strings.Contains(text, "case 6") {
+	if text := generated(t, dir, "id=InitProducerIdResponse"); !strings.Contains(text, "case version >= 2 && version <= 5:") || strings.Contains(text, "version == 6") {
 		t.Errorf("want cases up to version 5:\n%s", text)
 	}
 }

@@ -550,13 +550,13 @@ func (*Answer) MessageName() string { return "DescribeQuorumResponse" }
 // spare capacity of dst.
 func (x *Answer) AppendTo(dst []byte, version int16) ([]byte, error) {
 	var b []byte // stays nil if a field can't be written
-	switch version {
-	case 0:
-		b = append_Answer_v0(dst, x)
-	case 1:
-		b = append_Answer_v1(dst, x)
-	case 2:
+	switch {
+	case version == 2:
 		b = append_Answer_v2(dst, x)
+	case version == 1:
+		b = append_Answer_v1(dst, x)
+	case version == 0:
+		b = append_Answer_v0(dst, x)
 	}
 	if b == nil {
 		return append_Answer_fallback(dst, x, version)
@@ -567,6 +567,7 @@ func (x *Answer) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendResponse with x as the body, but faster.
 // A local x stays on the stack.
 func (x *Answer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	version := h.Version
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	head := dst[:len(dst)+stored]
 	if stored == 0 {
@@ -579,18 +580,18 @@ func (x *Answer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byt
 		}
 	}
 	var b []byte // stays nil if a field can't be written
-	switch h.Version {
-	case 0:
-		b = append_Answer_v0(head, x)
-	case 1:
-		b = append_Answer_v1(head, x)
-	case 2:
+	switch {
+	case version == 2:
 		b = append_Answer_v2(head, x)
+	case version == 1:
+		b = append_Answer_v1(head, x)
+	case version == 0:
+		b = append_Answer_v0(head, x)
 	}
 	if kwPutSize(b, len(dst)) {
 		return b, nil
 	}
-	b, err := x.AppendTo(head, h.Version)
+	b, err := x.AppendTo(head, version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -1064,317 +1065,16 @@ func (*Commit) MessageName() string { return "OffsetCommitRequest" }
 // it returns dst as it was, and an error that names the field. No slice in x may lie in the
 // spare capacity of dst.
 func (x *Commit) AppendTo(dst []byte, version int16) ([]byte, error) {
-	switch version {
-	case 0:
+	switch {
+	case version == 10:
 		b := dst
-		end := len(b) + 278
+		end := len(b) + 171
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		v, o := (*[278]byte)(b[len(b):end:end]), 0
-		{
-			s := []byte(x.Group)
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-		o += 4
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
-				break
-			}
-			{
-				s := []byte(x.Name)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
-				binary.BigEndian.PutUint16(v[o+12:], 0) // CommittedMetadata is empty
-				o += 14
-			}
-		}
-		b = b[:len(b)+o]
-		return b, nil
-	case 1:
-		b := dst
-		end := len(b) + 292
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[292]byte)(b[len(b):end:end]), 0
-		{
-			s := []byte(x.Group)
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // GenerationIDOrMemberEpoch
-		binary.BigEndian.PutUint16(v[o+4:], 0)          // MemberID is empty
-		binary.BigEndian.PutUint32(v[o+6:], 1)          // one element
-		o += 10
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
-				break
-			}
-			{
-				s := []byte(x.Name)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
-				binary.BigEndian.PutUint64(v[o+12:], 0xffffffffffffffff) // CommitTimestamp
-				binary.BigEndian.PutUint16(v[o+20:], 0)                  // CommittedMetadata is empty
-				o += 22
-			}
-		}
-		b = b[:len(b)+o]
-		return b, nil
-	case 2, 3, 4:
-		b := dst
-		end := len(b) + 292
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[292]byte)(b[len(b):end:end]), 0
-		{
-			s := []byte(x.Group)
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff)         // GenerationIDOrMemberEpoch
-		binary.BigEndian.PutUint16(v[o+4:], 0)                  // MemberID is empty
-		binary.BigEndian.PutUint64(v[o+6:], 0xffffffffffffffff) // RetentionTimeMs
-		binary.BigEndian.PutUint32(v[o+14:], 1)                 // one element
-		o += 18
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
-				break
-			}
-			{
-				s := []byte(x.Name)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
-				binary.BigEndian.PutUint16(v[o+12:], 0) // CommittedMetadata is empty
-				o += 14
-			}
-		}
-		b = b[:len(b)+o]
-		return b, nil
-	case 5:
-		b := dst
-		end := len(b) + 284
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[284]byte)(b[len(b):end:end]), 0
-		{
-			s := []byte(x.Group)
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // GenerationIDOrMemberEpoch
-		binary.BigEndian.PutUint16(v[o+4:], 0)          // MemberID is empty
-		binary.BigEndian.PutUint32(v[o+6:], 1)          // one element
-		o += 10
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
-				break
-			}
-			{
-				s := []byte(x.Name)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
-				binary.BigEndian.PutUint16(v[o+12:], 0) // CommittedMetadata is empty
-				o += 14
-			}
-		}
-		b = b[:len(b)+o]
-		return b, nil
-	case 6:
-		b := dst
-		end := len(b) + 288
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[288]byte)(b[len(b):end:end]), 0
-		{
-			s := []byte(x.Group)
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // GenerationIDOrMemberEpoch
-		binary.BigEndian.PutUint16(v[o+4:], 0)          // MemberID is empty
-		binary.BigEndian.PutUint32(v[o+6:], 1)          // one element
-		o += 10
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
-				break
-			}
-			{
-				s := []byte(x.Name)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
-				binary.BigEndian.PutUint32(v[o+12:], 0xffffffff) // CommittedLeaderEpoch
-				binary.BigEndian.PutUint16(v[o+16:], 0)          // CommittedMetadata is empty
-				o += 18
-			}
-		}
-		b = b[:len(b)+o]
-		return b, nil
-	case 7:
-		b := dst
-		end := len(b) + 290
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[290]byte)(b[len(b):end:end]), 0
-		{
-			s := []byte(x.Group)
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // GenerationIDOrMemberEpoch
-		binary.BigEndian.PutUint16(v[o+4:], 0)          // MemberID is empty
-		binary.BigEndian.PutUint16(v[o+6:], 0xffff)     // GroupInstanceID is null
-		binary.BigEndian.PutUint32(v[o+8:], 1)          // one element
-		o += 12
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
-				break
-			}
-			{
-				s := []byte(x.Name)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
-				binary.BigEndian.PutUint32(v[o+12:], 0xffffffff) // CommittedLeaderEpoch
-				binary.BigEndian.PutUint16(v[o+16:], 0)          // CommittedMetadata is empty
-				o += 18
-			}
-		}
-		b = b[:len(b)+o]
-		return b, nil
-	case 8, 9:
-		b := dst
-		end := len(b) + 282
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[282]byte)(b[len(b):end:end]), 0
+		v, o := (*[171]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
 		{
 			s := []byte(x.Group)
 			if len(s) > 126 {
@@ -1391,7 +1091,56 @@ func (x *Commit) AppendTo(dst []byte, version int16) ([]byte, error) {
 		v[o+6] = 2                                      // one element
 		o += 7
 		{
-			x := &x.Topics[0]
+			x := xx
+			_ = x
+			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
+				break
+			}
+			*(*[16]byte)(v[o+0:]) = x.ID
+			v[o+16] = 2 // one element
+			o += 17
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint32(v[o+12:], 0xffffffff) // CommittedLeaderEpoch
+				v[o+16] = 1                                      // CommittedMetadata is empty
+				v[o+17] = 0                                      // no tagged fields
+				o += 18
+			}
+		}
+		v[o+0] = 0 // no tagged fields
+		v[o+1] = 0 // no tagged fields
+		o += 2
+		b = b[:len(b)+o]
+		return b, nil
+	case version >= 8 && version <= 9:
+		b := dst
+		end := len(b) + 282
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[282]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // GenerationIDOrMemberEpoch
+		v[o+4] = 1                                      // MemberID is empty
+		v[o+5] = 0                                      // GroupInstanceID is null
+		v[o+6] = 2                                      // one element
+		o += 7
+		{
+			x := xx
 			_ = x
 			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
 				break
@@ -1409,7 +1158,7 @@ func (x *Commit) AppendTo(dst []byte, version int16) ([]byte, error) {
 			v[o+0] = 2 // one element
 			o += 1
 			{
-				x := &x.Partitions[0]
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
@@ -1418,80 +1167,346 @@ func (x *Commit) AppendTo(dst []byte, version int16) ([]byte, error) {
 				v[o+17] = 0                                      // no tagged fields
 				o += 18
 			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
 		}
 		v[o+0] = 0 // no tagged fields
-		o += 1
+		v[o+1] = 0 // no tagged fields
+		o += 2
 		b = b[:len(b)+o]
 		return b, nil
-	case 10:
+	case version == 7:
 		b := dst
-		end := len(b) + 171
+		end := len(b) + 290
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		v, o := (*[171]byte)(b[len(b):end:end]), 0
+		v, o := (*[290]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
 		{
 			s := []byte(x.Group)
 			if len(s) > 126 {
 				break
 			}
-			v[o+0] = byte(len(s) + 1)
-			o += 1
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
 		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // GenerationIDOrMemberEpoch
-		v[o+4] = 1                                      // MemberID is empty
-		v[o+5] = 0                                      // GroupInstanceID is null
-		v[o+6] = 2                                      // one element
-		o += 7
+		binary.BigEndian.PutUint16(v[o+4:], 0)          // MemberID is empty
+		binary.BigEndian.PutUint16(v[o+6:], 0xffff)     // GroupInstanceID is null
+		binary.BigEndian.PutUint32(v[o+8:], 1)          // one element
+		o += 12
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
-			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
 				break
 			}
-			*(*[16]byte)(v[o+0:]) = x.ID
-			v[o+16] = 2 // one element
-			o += 17
 			{
-				x := &x.Partitions[0]
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
 				binary.BigEndian.PutUint32(v[o+12:], 0xffffffff) // CommittedLeaderEpoch
-				v[o+16] = 1                                      // CommittedMetadata is empty
-				v[o+17] = 0                                      // no tagged fields
+				binary.BigEndian.PutUint16(v[o+16:], 0)          // CommittedMetadata is empty
 				o += 18
 			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
 		}
-		v[o+0] = 0 // no tagged fields
-		o += 1
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 6:
+		b := dst
+		end := len(b) + 288
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[288]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // GenerationIDOrMemberEpoch
+		binary.BigEndian.PutUint16(v[o+4:], 0)          // MemberID is empty
+		binary.BigEndian.PutUint32(v[o+6:], 1)          // one element
+		o += 10
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint32(v[o+12:], 0xffffffff) // CommittedLeaderEpoch
+				binary.BigEndian.PutUint16(v[o+16:], 0)          // CommittedMetadata is empty
+				o += 18
+			}
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 5:
+		b := dst
+		end := len(b) + 284
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[284]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // GenerationIDOrMemberEpoch
+		binary.BigEndian.PutUint16(v[o+4:], 0)          // MemberID is empty
+		binary.BigEndian.PutUint32(v[o+6:], 1)          // one element
+		o += 10
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint16(v[o+12:], 0) // CommittedMetadata is empty
+				o += 14
+			}
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	case version >= 2 && version <= 4:
+		b := dst
+		end := len(b) + 292
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[292]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff)         // GenerationIDOrMemberEpoch
+		binary.BigEndian.PutUint16(v[o+4:], 0)                  // MemberID is empty
+		binary.BigEndian.PutUint64(v[o+6:], 0xffffffffffffffff) // RetentionTimeMs
+		binary.BigEndian.PutUint32(v[o+14:], 1)                 // one element
+		o += 18
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint16(v[o+12:], 0) // CommittedMetadata is empty
+				o += 14
+			}
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 1:
+		b := dst
+		end := len(b) + 292
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[292]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // GenerationIDOrMemberEpoch
+		binary.BigEndian.PutUint16(v[o+4:], 0)          // MemberID is empty
+		binary.BigEndian.PutUint32(v[o+6:], 1)          // one element
+		o += 10
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint64(v[o+12:], 0xffffffffffffffff) // CommitTimestamp
+				binary.BigEndian.PutUint16(v[o+20:], 0)                  // CommittedMetadata is empty
+				o += 22
+			}
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 0:
+		b := dst
+		end := len(b) + 278
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[278]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+		o += 4
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint16(v[o+12:], 0) // CommittedMetadata is empty
+				o += 14
+			}
+		}
 		b = b[:len(b)+o]
 		return b, nil
 	}
 	var b []byte // stays nil if a field can't be written
-	switch version {
-	case 0:
-		b = append_Commit_v0(dst, x)
-	case 1:
-		b = append_Commit_v1(dst, x)
-	case 2, 3, 4:
-		b = append_Commit_v2(dst, x)
-	case 5:
-		b = append_Commit_v5(dst, x)
-	case 6:
-		b = append_Commit_v6(dst, x)
-	case 7:
-		b = append_Commit_v7(dst, x)
-	case 8, 9:
-		b = append_Commit_v8(dst, x)
-	case 10:
+	switch {
+	case version == 10:
 		b = append_Commit_v10(dst, x)
+	case version >= 8 && version <= 9:
+		b = append_Commit_v8(dst, x)
+	case version == 7:
+		b = append_Commit_v7(dst, x)
+	case version == 6:
+		b = append_Commit_v6(dst, x)
+	case version == 5:
+		b = append_Commit_v5(dst, x)
+	case version >= 2 && version <= 4:
+		b = append_Commit_v2(dst, x)
+	case version == 1:
+		b = append_Commit_v1(dst, x)
+	case version == 0:
+		b = append_Commit_v0(dst, x)
 	}
 	if b == nil {
 		return append_Commit_fallback(dst, x, version)
@@ -1502,421 +1517,30 @@ func (x *Commit) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendRequest with x as the body, but faster.
 // A local x stays on the stack.
 func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	version := h.Version
 	stored := 0 // the header is written only once, since its fields may lie in dst
-	switch h.Version {
-	case 0:
+	switch {
+	case version == 10:
 		b := dst
-		end := len(b) + 418
+		end := len(b) + 312
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		v, o := (*[418]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 8<<16|uint32(h.Version))
+		v, o := (*[312]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		v[o+4] = 0 // the API key
+		v[o+5] = 8 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
 		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		stored = o
-		{
-			s := []byte(x.Group)
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-		o += 4
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
-				break
-			}
-			{
-				s := []byte(x.Name)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
-				binary.BigEndian.PutUint16(v[o+12:], 0) // CommittedMetadata is empty
-				o += 14
-			}
-		}
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 1:
-		b := dst
-		end := len(b) + 432
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(b)) {
+		id := h.ClientID
+		if len(id) > 126 {
 			break
 		}
-		v, o := (*[432]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 8<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
-		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		stored = o
-		{
-			s := []byte(x.Group)
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // GenerationIDOrMemberEpoch
-		binary.BigEndian.PutUint16(v[o+4:], 0)          // MemberID is empty
-		binary.BigEndian.PutUint32(v[o+6:], 1)          // one element
-		o += 10
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
-				break
-			}
-			{
-				s := []byte(x.Name)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
-				binary.BigEndian.PutUint64(v[o+12:], 0xffffffffffffffff) // CommitTimestamp
-				binary.BigEndian.PutUint16(v[o+20:], 0)                  // CommittedMetadata is empty
-				o += 22
-			}
-		}
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 2, 3, 4:
-		b := dst
-		end := len(b) + 432
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[432]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 8<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
-		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		stored = o
-		{
-			s := []byte(x.Group)
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff)         // GenerationIDOrMemberEpoch
-		binary.BigEndian.PutUint16(v[o+4:], 0)                  // MemberID is empty
-		binary.BigEndian.PutUint64(v[o+6:], 0xffffffffffffffff) // RetentionTimeMs
-		binary.BigEndian.PutUint32(v[o+14:], 1)                 // one element
-		o += 18
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
-				break
-			}
-			{
-				s := []byte(x.Name)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
-				binary.BigEndian.PutUint16(v[o+12:], 0) // CommittedMetadata is empty
-				o += 14
-			}
-		}
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 5:
-		b := dst
-		end := len(b) + 424
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[424]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 8<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
-		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		stored = o
-		{
-			s := []byte(x.Group)
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // GenerationIDOrMemberEpoch
-		binary.BigEndian.PutUint16(v[o+4:], 0)          // MemberID is empty
-		binary.BigEndian.PutUint32(v[o+6:], 1)          // one element
-		o += 10
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
-				break
-			}
-			{
-				s := []byte(x.Name)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
-				binary.BigEndian.PutUint16(v[o+12:], 0) // CommittedMetadata is empty
-				o += 14
-			}
-		}
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 6:
-		b := dst
-		end := len(b) + 428
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[428]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 8<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
-		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		stored = o
-		{
-			s := []byte(x.Group)
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // GenerationIDOrMemberEpoch
-		binary.BigEndian.PutUint16(v[o+4:], 0)          // MemberID is empty
-		binary.BigEndian.PutUint32(v[o+6:], 1)          // one element
-		o += 10
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
-				break
-			}
-			{
-				s := []byte(x.Name)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
-				binary.BigEndian.PutUint32(v[o+12:], 0xffffffff) // CommittedLeaderEpoch
-				binary.BigEndian.PutUint16(v[o+16:], 0)          // CommittedMetadata is empty
-				o += 18
-			}
-		}
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 7:
-		b := dst
-		end := len(b) + 430
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[430]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 8<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
-		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		stored = o
-		{
-			s := []byte(x.Group)
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // GenerationIDOrMemberEpoch
-		binary.BigEndian.PutUint16(v[o+4:], 0)          // MemberID is empty
-		binary.BigEndian.PutUint16(v[o+6:], 0xffff)     // GroupInstanceID is null
-		binary.BigEndian.PutUint32(v[o+8:], 1)          // one element
-		o += 12
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
-				break
-			}
-			{
-				s := []byte(x.Name)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
-				binary.BigEndian.PutUint32(v[o+12:], 0xffffffff) // CommittedLeaderEpoch
-				binary.BigEndian.PutUint16(v[o+16:], 0)          // CommittedMetadata is empty
-				o += 18
-			}
-		}
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 8, 9:
-		b := dst
-		end := len(b) + 423
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[423]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 8<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
-		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
 		v[o+0] = 0 // no tagged fields in the header
 		o += 1
 		stored = o
@@ -1936,7 +1560,72 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		v[o+6] = 2                                      // one element
 		o += 7
 		{
-			x := &x.Topics[0]
+			x := xx
+			_ = x
+			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
+				break
+			}
+			*(*[16]byte)(v[o+0:]) = x.ID
+			v[o+16] = 2 // one element
+			o += 17
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint32(v[o+12:], 0xffffffff) // CommittedLeaderEpoch
+				v[o+16] = 1                                      // CommittedMetadata is empty
+				v[o+17] = 0                                      // no tagged fields
+				o += 18
+			}
+		}
+		v[o+0] = 0 // no tagged fields
+		v[o+1] = 0 // no tagged fields
+		o += 2
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
+		return b, nil
+	case version >= 8 && version <= 9:
+		b := dst
+		end := len(b) + 423
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[423]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		v[o+4] = 0 // the API key
+		v[o+5] = 8 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
+		o += 12
+		id := h.ClientID
+		if len(id) > 126 {
+			break
+		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
+		v[o+0] = 0 // no tagged fields in the header
+		o += 1
+		stored = o
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // GenerationIDOrMemberEpoch
+		v[o+4] = 1                                      // MemberID is empty
+		v[o+5] = 0                                      // GroupInstanceID is null
+		v[o+6] = 2                                      // one element
+		o += 7
+		{
+			x := xx
 			_ = x
 			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
 				break
@@ -1954,7 +1643,7 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 			v[o+0] = 2 // one element
 			o += 1
 			{
-				x := &x.Partitions[0]
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
@@ -1963,78 +1652,411 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 				v[o+17] = 0                                      // no tagged fields
 				o += 18
 			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
 		}
 		v[o+0] = 0 // no tagged fields
-		o += 1
+		v[o+1] = 0 // no tagged fields
+		o += 2
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
-	case 10:
+	case version == 7:
 		b := dst
-		end := len(b) + 312
+		end := len(b) + 430
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		v, o := (*[312]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 8<<16|uint32(h.Version))
+		v, o := (*[430]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		v[o+4] = 0 // the API key
+		v[o+5] = 8 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
 		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
+		id := h.ClientID
+		if len(id) > 126 {
+			break
 		}
-		v[o+0] = 0 // no tagged fields in the header
-		o += 1
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
 		stored = o
 		{
 			s := []byte(x.Group)
 			if len(s) > 126 {
 				break
 			}
-			v[o+0] = byte(len(s) + 1)
-			o += 1
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+			o += 2
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
 		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // GenerationIDOrMemberEpoch
-		v[o+4] = 1                                      // MemberID is empty
-		v[o+5] = 0                                      // GroupInstanceID is null
-		v[o+6] = 2                                      // one element
-		o += 7
+		binary.BigEndian.PutUint16(v[o+4:], 0)          // MemberID is empty
+		binary.BigEndian.PutUint16(v[o+6:], 0xffff)     // GroupInstanceID is null
+		binary.BigEndian.PutUint32(v[o+8:], 1)          // one element
+		o += 12
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
-			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
 				break
 			}
-			*(*[16]byte)(v[o+0:]) = x.ID
-			v[o+16] = 2 // one element
-			o += 17
 			{
-				x := &x.Partitions[0]
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
 				binary.BigEndian.PutUint32(v[o+12:], 0xffffffff) // CommittedLeaderEpoch
-				v[o+16] = 1                                      // CommittedMetadata is empty
-				v[o+17] = 0                                      // no tagged fields
+				binary.BigEndian.PutUint16(v[o+16:], 0)          // CommittedMetadata is empty
 				o += 18
 			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
 		}
-		v[o+0] = 0 // no tagged fields
-		o += 1
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case version == 6:
+		b := dst
+		end := len(b) + 428
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[428]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		v[o+4] = 0 // the API key
+		v[o+5] = 8 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
+		o += 12
+		id := h.ClientID
+		if len(id) > 126 {
+			break
+		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
+		stored = o
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // GenerationIDOrMemberEpoch
+		binary.BigEndian.PutUint16(v[o+4:], 0)          // MemberID is empty
+		binary.BigEndian.PutUint32(v[o+6:], 1)          // one element
+		o += 10
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint32(v[o+12:], 0xffffffff) // CommittedLeaderEpoch
+				binary.BigEndian.PutUint16(v[o+16:], 0)          // CommittedMetadata is empty
+				o += 18
+			}
+		}
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 5:
+		b := dst
+		end := len(b) + 424
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[424]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		v[o+4] = 0 // the API key
+		v[o+5] = 8 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
+		o += 12
+		id := h.ClientID
+		if len(id) > 126 {
+			break
+		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
+		stored = o
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // GenerationIDOrMemberEpoch
+		binary.BigEndian.PutUint16(v[o+4:], 0)          // MemberID is empty
+		binary.BigEndian.PutUint32(v[o+6:], 1)          // one element
+		o += 10
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint16(v[o+12:], 0) // CommittedMetadata is empty
+				o += 14
+			}
+		}
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
+		return b, nil
+	case version >= 2 && version <= 4:
+		b := dst
+		end := len(b) + 432
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[432]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		v[o+4] = 0 // the API key
+		v[o+5] = 8 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
+		o += 12
+		id := h.ClientID
+		if len(id) > 126 {
+			break
+		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
+		stored = o
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff)         // GenerationIDOrMemberEpoch
+		binary.BigEndian.PutUint16(v[o+4:], 0)                  // MemberID is empty
+		binary.BigEndian.PutUint64(v[o+6:], 0xffffffffffffffff) // RetentionTimeMs
+		binary.BigEndian.PutUint32(v[o+14:], 1)                 // one element
+		o += 18
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint16(v[o+12:], 0) // CommittedMetadata is empty
+				o += 14
+			}
+		}
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 1:
+		b := dst
+		end := len(b) + 432
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[432]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		v[o+4] = 0 // the API key
+		v[o+5] = 8 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
+		o += 12
+		id := h.ClientID
+		if len(id) > 126 {
+			break
+		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
+		stored = o
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // GenerationIDOrMemberEpoch
+		binary.BigEndian.PutUint16(v[o+4:], 0)          // MemberID is empty
+		binary.BigEndian.PutUint32(v[o+6:], 1)          // one element
+		o += 10
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint64(v[o+12:], 0xffffffffffffffff) // CommitTimestamp
+				binary.BigEndian.PutUint16(v[o+20:], 0)                  // CommittedMetadata is empty
+				o += 22
+			}
+		}
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 0:
+		b := dst
+		end := len(b) + 418
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[418]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		v[o+4] = 0 // the API key
+		v[o+5] = 8 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
+		o += 12
+		id := h.ClientID
+		if len(id) > 126 {
+			break
+		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
+		stored = o
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+		o += 4
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint16(v[o+12:], 0) // CommittedMetadata is empty
+				o += 14
+			}
+		}
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
 		return b, nil
 	}
 	head := dst[:len(dst)+stored]
@@ -2048,28 +2070,28 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		}
 	}
 	var b []byte // stays nil if a field can't be written
-	switch h.Version {
-	case 0:
-		b = append_Commit_v0(head, x)
-	case 1:
-		b = append_Commit_v1(head, x)
-	case 2, 3, 4:
-		b = append_Commit_v2(head, x)
-	case 5:
-		b = append_Commit_v5(head, x)
-	case 6:
-		b = append_Commit_v6(head, x)
-	case 7:
-		b = append_Commit_v7(head, x)
-	case 8, 9:
-		b = append_Commit_v8(head, x)
-	case 10:
+	switch {
+	case version == 10:
 		b = append_Commit_v10(head, x)
+	case version >= 8 && version <= 9:
+		b = append_Commit_v8(head, x)
+	case version == 7:
+		b = append_Commit_v7(head, x)
+	case version == 6:
+		b = append_Commit_v6(head, x)
+	case version == 5:
+		b = append_Commit_v5(head, x)
+	case version >= 2 && version <= 4:
+		b = append_Commit_v2(head, x)
+	case version == 1:
+		b = append_Commit_v1(head, x)
+	case version == 0:
+		b = append_Commit_v0(head, x)
 	}
 	if kwPutSize(b, len(dst)) {
 		return b, nil
 	}
-	b, err := x.AppendTo(head, h.Version)
+	b, err := x.AppendTo(head, version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -2183,6 +2205,7 @@ func kwString(b, s []byte, compact bool) []byte {
 
 // kwPut copies s, which must fit, to d. It is for small messages, and takes all strings
 // whose compact length has one byte. In kwString, it would add a tenth to the instructions for a list.
+// At an offset that depends on n, two moves of 8 bytes take fewer instructions than one of 16.
 func kwPut(d *[126]byte, s []byte) {
 	kwInlineAgain(func() {
 		switch n := len(s); {
@@ -2196,9 +2219,11 @@ func kwPut(d *[126]byte, s []byte) {
 					*(*[16]byte)(d[n-64 : n]) = [16]byte(s[n-64:])
 					*(*[16]byte)(d[n-48 : n]) = [16]byte(s[n-48:])
 				}
-				*(*[16]byte)(d[n-32 : n]) = [16]byte(s[n-32:])
+				*(*[8]byte)(d[n-32 : n]) = [8]byte(s[n-32:])
+				*(*[8]byte)(d[n-24 : n]) = [8]byte(s[n-24:])
 			}
-			*(*[16]byte)(d[n-16 : n]) = [16]byte(s[n-16:])
+			*(*[8]byte)(d[n-16 : n]) = [8]byte(s[n-16:])
+			*(*[8]byte)(d[n-8 : n]) = [8]byte(s[n-8:])
 		case n > 8:
 			*(*[8]byte)(d[:]) = [8]byte(s)
 			*(*[8]byte)(d[n-8 : n]) = [8]byte(s[n-8:])
@@ -2211,29 +2236,31 @@ func kwPut(d *[126]byte, s []byte) {
 	})
 }
 
-// kwPutID is like kwPut for a client id, which may overlap d: a relay may write over the frame that it has read.
-func kwPutID(d *[126]byte, id []byte) {
+// kwPutID stores a client id after its length. The id may overlap w, since a relay may write over
+// the frame that it has read, so each case loads the end of the id before it moves the start.
+func kwPutID(w *[128]byte, id []byte) {
 	kwInlineAgain(func() {
-		order := binary.NativeEndian
+		w[0], w[1] = 0, byte(len(id))
 		switch n := len(id); {
 		case n > 32:
-			copy(d[:], id)
+			copy(w[2:], id)
 		case n >= 16:
-			w, x, y, z := order.Uint64(id), order.Uint64(id[8:16]), order.Uint64(id[n-16:n]), order.Uint64(id[n-8:n])
-			order.PutUint64(d[:], w)
-			order.PutUint64(d[8:], x)
-			order.PutUint64(d[n-16:], y)
-			order.PutUint64(d[n-8:], z)
+			y, z := [8]byte(id[n-16:]), [8]byte(id[n-8:])
+			*(*[16]byte)(w[2:]) = [16]byte(id)
+			*(*[8]byte)(w[2+n-16:]) = y
+			*(*[8]byte)(w[2+n-8:]) = z
 		case n >= 8:
-			first, last := order.Uint64(id), order.Uint64(id[n-8:])
-			order.PutUint64(d[:], first)
-			order.PutUint64(d[n-8:], last)
+			last := [8]byte(id[n-8:])
+			*(*[8]byte)(w[2:]) = [8]byte(id)
+			*(*[8]byte)(w[2+n-8:]) = last
 		case n >= 4:
-			first, last := order.Uint32(id), order.Uint32(id[n-4:])
-			order.PutUint32(d[:], first)
-			order.PutUint32(d[n-4:], last)
+			last := [4]byte(id[n-4:])
+			*(*[4]byte)(w[2:]) = [4]byte(id)
+			*(*[4]byte)(w[2+n-4:]) = last
 		case n > 0:
-			d[0], d[n/2], d[n-1] = id[0], id[n/2], id[n-1]
+			w[2], w[2+n/2], w[2+n-1] = id[0], id[n/2], id[n-1]
+		case id == nil:
+			w[0], w[1] = 0xff, 0xff
 		}
 	})
 }
@@ -2309,8 +2336,7 @@ func kwPutRequestHeader(b []byte, h *fastcodec.RequestHeaderData, key fastcodec.
 		binary.BigEndian.PutUint16(w[4:], uint16(key))
 		binary.BigEndian.PutUint16(w[6:], uint16(version))
 		binary.BigEndian.PutUint32(w[8:], uint32(h.CorrelationID))
-		binary.BigEndian.PutUint16(w[12:], uint16(len(id)-kwBit(id == nil)))
-		kwPutID((*[126]byte)(w[14:]), id)
+		kwPutID((*[128]byte)(w[12:]), id)
 		n := 14 + len(id)
 		if version >= tagged {
 			w[n] = 0

@@ -1057,14 +1057,611 @@ func (*Fetched) MessageName() string { return "FetchResponse" }
 // it returns dst as it was, and an error that names the field. No slice in x may lie in the
 // spare capacity of dst.
 func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
-	switch version {
-	case 0:
+	switch {
+	case version >= 16 && version <= 18:
+		b := dst
+		end := len(b) + 82
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[82]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := xx.Partitions[0]
+		xxxx := xxx.Aborted[0]
+		var w []byte
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0) // SessionID
+		v[o+10] = 2                            // one element
+		o += 11
+		{
+			x := xx
+			_ = x
+			if x.ID.IsZero() && len(x.Name) > 0 {
+				break
+			}
+			binary.BigEndian.PutUint64(v[o+0:], uint64(x.ID.Hi))
+			binary.BigEndian.PutUint64(v[o+8:], uint64(x.ID.Lo))
+			v[o+16] = 2 // one element
+			o += 17
+			{
+				x := xxx
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
+				v[o+30] = 2                                              // one element
+				o += 31
+				{
+					x := xxxx
+					_ = x
+					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
+					v[o+16] = 0 // no tagged fields
+					o += 17
+				}
+				binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // PreferredReadReplica
+				o += 4
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					o += kwPutLength((*[2]byte)(v[o:]), len(s))
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+			}
+		}
+		b, w = kwExtend(b, 2)
+		w[0] = 0 // no tagged fields
+		w[1] = 0 // no tagged fields
+		if len(x.Endpoints) > 0 {
+			break
+		}
+		b = append(b, 0) // no tagged fields
+		return b, nil
+	case version >= 13 && version <= 15:
+		b := dst
+		end := len(b) + 82
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[82]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := xx.Partitions[0]
+		xxxx := xxx.Aborted[0]
+		var w []byte
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0) // SessionID
+		v[o+10] = 2                            // one element
+		o += 11
+		{
+			x := xx
+			_ = x
+			if x.ID.IsZero() && len(x.Name) > 0 {
+				break
+			}
+			binary.BigEndian.PutUint64(v[o+0:], uint64(x.ID.Hi))
+			binary.BigEndian.PutUint64(v[o+8:], uint64(x.ID.Lo))
+			v[o+16] = 2 // one element
+			o += 17
+			{
+				x := xxx
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
+				v[o+30] = 2                                              // one element
+				o += 31
+				{
+					x := xxxx
+					_ = x
+					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
+					v[o+16] = 0 // no tagged fields
+					o += 17
+				}
+				binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // PreferredReadReplica
+				o += 4
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					o += kwPutLength((*[2]byte)(v[o:]), len(s))
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+			}
+		}
+		b, w = kwExtend(b, 3)
+		w[0] = 0 // no tagged fields
+		w[1] = 0 // no tagged fields
+		w[2] = 0 // no tagged fields
+		return b, nil
+	case version == 12:
+		b := dst
+		end := len(b) + 193
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[193]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := xx.Partitions[0]
+		xxxx := xxx.Aborted[0]
+		var w []byte
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0) // SessionID
+		v[o+10] = 2                            // one element
+		o += 11
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 2 // one element
+			o += 1
+			{
+				x := xxx
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
+				v[o+30] = 2                                              // one element
+				o += 31
+				{
+					x := xxxx
+					_ = x
+					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
+					v[o+16] = 0 // no tagged fields
+					o += 17
+				}
+				binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // PreferredReadReplica
+				o += 4
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					o += kwPutLength((*[2]byte)(v[o:]), len(s))
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+			}
+		}
+		b, w = kwExtend(b, 3)
+		w[0] = 0 // no tagged fields
+		w[1] = 0 // no tagged fields
+		w[2] = 0 // no tagged fields
+		return b, nil
+	case version == 11:
+		b := dst
+		end := len(b) + 204
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[204]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := xx.Partitions[0]
+		xxxx := xxx.Aborted[0]
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0)  // SessionID
+		binary.BigEndian.PutUint32(v[o+10:], 1) // one element
+		o += 14
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+30:], 1)                  // one element
+				o += 34
+				{
+					x := xxxx
+					_ = x
+					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
+					o += 16
+				}
+				binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // PreferredReadReplica
+				o += 4
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+					o += 4
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+			}
+		}
+		return b, nil
+	case version >= 7 && version <= 10:
+		b := dst
+		end := len(b) + 200
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[200]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := xx.Partitions[0]
+		xxxx := xxx.Aborted[0]
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0)  // SessionID
+		binary.BigEndian.PutUint32(v[o+10:], 1) // one element
+		o += 14
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+30:], 1)                  // one element
+				o += 34
+				{
+					x := xxxx
+					_ = x
+					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
+					o += 16
+				}
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+					o += 4
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+			}
+		}
+		return b, nil
+	case version >= 5 && version <= 6:
+		b := dst
+		end := len(b) + 194
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[194]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := xx.Partitions[0]
+		xxxx := xxx.Aborted[0]
+		if (x.Result.Code != 0) && !(func() bool {
+			for i := range x.Topics {
+				if x := &x.Topics[i]; !(x == nil) && (func() bool {
+					for i := range x.Partitions {
+						if x := x.Partitions[i]; !(x == nil || x.Result == nil) && (x.Result.Code != 0) {
+							return true
+						}
+					}
+					return false
+				}()) {
+					return true
+				}
+			}
+			return false
+		}()) {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
+		o += 8
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+30:], 1)                  // one element
+				o += 34
+				{
+					x := xxxx
+					_ = x
+					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
+					o += 16
+				}
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+					o += 4
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+			}
+		}
+		return b, nil
+	case version == 4:
+		b := dst
+		end := len(b) + 186
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[186]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := xx.Partitions[0]
+		xxxx := xxx.Aborted[0]
+		if (x.Result.Code != 0) && !(func() bool {
+			for i := range x.Topics {
+				if x := &x.Topics[i]; !(x == nil) && (func() bool {
+					for i := range x.Partitions {
+						if x := x.Partitions[i]; !(x == nil || x.Result == nil) && (x.Result.Code != 0) {
+							return true
+						}
+					}
+					return false
+				}()) {
+					return true
+				}
+			}
+			return false
+		}()) {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
+		o += 8
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint32(v[o+22:], 1) // one element
+				o += 26
+				{
+					x := xxxx
+					_ = x
+					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
+					o += 16
+				}
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+					o += 4
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+			}
+		}
+		return b, nil
+	case version >= 1 && version <= 3:
+		b := dst
+		end := len(b) + 158
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[158]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := xx.Partitions[0]
+		if (x.Result.Code != 0) && !(func() bool {
+			for i := range x.Topics {
+				if x := &x.Topics[i]; !(x == nil) && (func() bool {
+					for i := range x.Partitions {
+						if x := x.Partitions[i]; !(x == nil || x.Result == nil) && (x.Result.Code != 0) {
+							return true
+						}
+					}
+					return false
+				}()) {
+					return true
+				}
+			}
+			return false
+		}()) {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
+		o += 8
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				o += 14
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+					o += 4
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+			}
+		}
+		return b, nil
+	case version == 0:
 		b := dst
 		end := len(b) + 154
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || uint(end) > uint(cap(b)) {
 			break
 		}
 		v, o := (*[154]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := xx.Partitions[0]
 		if (x.Result.Code != 0) && !(func() bool {
 			for i := range x.Topics {
 				if x := &x.Topics[i]; !(x == nil) && (func() bool {
@@ -1085,7 +1682,7 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
 			if !(len(x.Name) > 0) && !x.ID.IsZero() {
 				break
@@ -1103,7 +1700,7 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
-				x := x.Partitions[0]
+				x := xxx
 				_ = x
 				if x.Result == nil {
 					break
@@ -1115,579 +1712,40 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
 				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
 				o += 14
-				if len(x.Records) > 16382 {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
-				o += 4
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-			}
-		}
-		return b, nil
-	case 1, 2, 3:
-		b := dst
-		end := len(b) + 158
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[158]byte)(b[len(b):end:end]), 0
-		if (x.Result.Code != 0) && !(func() bool {
-			for i := range x.Topics {
-				if x := &x.Topics[i]; !(x == nil) && (func() bool {
-					for i := range x.Partitions {
-						if x := x.Partitions[i]; !(x == nil || x.Result == nil) && (x.Result.Code != 0) {
-							return true
-						}
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
 					}
-					return false
-				}()) {
-					return true
+					binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+					o += 4
+					b = b[:len(b)+o]
+					b = append(b, s...)
 				}
-			}
-			return false
-		}()) {
-			break
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
-		o += 8
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && !x.ID.IsZero() {
-				break
-			}
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := x.Partitions[0]
-				_ = x
-				if x.Result == nil {
-					break
-				}
-				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
-				o += 14
-				if len(x.Records) > 16382 {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
-				o += 4
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
 			}
 		}
-		return b, nil
-	case 4:
-		b := dst
-		end := len(b) + 186
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[186]byte)(b[len(b):end:end]), 0
-		if (x.Result.Code != 0) && !(func() bool {
-			for i := range x.Topics {
-				if x := &x.Topics[i]; !(x == nil) && (func() bool {
-					for i := range x.Partitions {
-						if x := x.Partitions[i]; !(x == nil || x.Result == nil) && (x.Result.Code != 0) {
-							return true
-						}
-					}
-					return false
-				}()) {
-					return true
-				}
-			}
-			return false
-		}()) {
-			break
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
-		o += 8
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && !x.ID.IsZero() {
-				break
-			}
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := x.Partitions[0]
-				_ = x
-				if x.Result == nil {
-					break
-				}
-				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
-				binary.BigEndian.PutUint32(v[o+22:], 1) // one element
-				o += 26
-				{
-					x := x.Aborted[0]
-					_ = x
-					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
-					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
-					o += 16
-				}
-				if len(x.Records) > 16382 {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
-				o += 4
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-			}
-		}
-		return b, nil
-	case 5, 6:
-		b := dst
-		end := len(b) + 194
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[194]byte)(b[len(b):end:end]), 0
-		if (x.Result.Code != 0) && !(func() bool {
-			for i := range x.Topics {
-				if x := &x.Topics[i]; !(x == nil) && (func() bool {
-					for i := range x.Partitions {
-						if x := x.Partitions[i]; !(x == nil || x.Result == nil) && (x.Result.Code != 0) {
-							return true
-						}
-					}
-					return false
-				}()) {
-					return true
-				}
-			}
-			return false
-		}()) {
-			break
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
-		o += 8
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && !x.ID.IsZero() {
-				break
-			}
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := x.Partitions[0]
-				_ = x
-				if x.Result == nil {
-					break
-				}
-				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+30:], 1)                  // one element
-				o += 34
-				{
-					x := x.Aborted[0]
-					_ = x
-					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
-					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
-					o += 16
-				}
-				if len(x.Records) > 16382 {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
-				o += 4
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-			}
-		}
-		return b, nil
-	case 7, 8, 9, 10:
-		b := dst
-		end := len(b) + 200
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[200]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:], 0)  // SessionID
-		binary.BigEndian.PutUint32(v[o+10:], 1) // one element
-		o += 14
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && !x.ID.IsZero() {
-				break
-			}
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := x.Partitions[0]
-				_ = x
-				if x.Result == nil {
-					break
-				}
-				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+30:], 1)                  // one element
-				o += 34
-				{
-					x := x.Aborted[0]
-					_ = x
-					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
-					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
-					o += 16
-				}
-				if len(x.Records) > 16382 {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
-				o += 4
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-			}
-		}
-		return b, nil
-	case 11:
-		b := dst
-		end := len(b) + 204
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[204]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:], 0)  // SessionID
-		binary.BigEndian.PutUint32(v[o+10:], 1) // one element
-		o += 14
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && !x.ID.IsZero() {
-				break
-			}
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := x.Partitions[0]
-				_ = x
-				if x.Result == nil {
-					break
-				}
-				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+30:], 1)                  // one element
-				o += 34
-				{
-					x := x.Aborted[0]
-					_ = x
-					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
-					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
-					o += 16
-				}
-				binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // PreferredReadReplica
-				o += 4
-				if len(x.Records) > 16382 {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
-				o += 4
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-			}
-		}
-		return b, nil
-	case 12:
-		b := dst
-		end := len(b) + 193
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[193]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:], 0) // SessionID
-		v[o+10] = 2                            // one element
-		o += 11
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && !x.ID.IsZero() {
-				break
-			}
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			v[o+0] = 2 // one element
-			o += 1
-			{
-				x := x.Partitions[0]
-				_ = x
-				if x.Result == nil {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
-				v[o+30] = 2                                              // one element
-				o += 31
-				{
-					x := x.Aborted[0]
-					_ = x
-					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
-					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
-					v[o+16] = 0 // no tagged fields
-					o += 17
-				}
-				binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // PreferredReadReplica
-				o += 4
-				if len(x.Records) > 16382 {
-					break
-				}
-				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
-					break
-				}
-				b = append(b, 0) // no tagged fields
-			}
-			b = append(b, 0) // no tagged fields
-		}
-		b = append(b, 0) // no tagged fields
-		return b, nil
-	case 13, 14, 15:
-		b := dst
-		end := len(b) + 82
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[82]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:], 0) // SessionID
-		v[o+10] = 2                            // one element
-		o += 11
-		{
-			x := &x.Topics[0]
-			_ = x
-			if x.ID.IsZero() && len(x.Name) > 0 {
-				break
-			}
-			binary.BigEndian.PutUint64(v[o+0:], uint64(x.ID.Hi))
-			binary.BigEndian.PutUint64(v[o+8:], uint64(x.ID.Lo))
-			v[o+16] = 2 // one element
-			o += 17
-			{
-				x := x.Partitions[0]
-				_ = x
-				if x.Result == nil {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
-				v[o+30] = 2                                              // one element
-				o += 31
-				{
-					x := x.Aborted[0]
-					_ = x
-					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
-					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
-					v[o+16] = 0 // no tagged fields
-					o += 17
-				}
-				binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // PreferredReadReplica
-				o += 4
-				if len(x.Records) > 16382 {
-					break
-				}
-				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
-					break
-				}
-				b = append(b, 0) // no tagged fields
-			}
-			b = append(b, 0) // no tagged fields
-		}
-		b = append(b, 0) // no tagged fields
-		return b, nil
-	case 16, 17, 18:
-		b := dst
-		end := len(b) + 82
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[82]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:], 0) // SessionID
-		v[o+10] = 2                            // one element
-		o += 11
-		{
-			x := &x.Topics[0]
-			_ = x
-			if x.ID.IsZero() && len(x.Name) > 0 {
-				break
-			}
-			binary.BigEndian.PutUint64(v[o+0:], uint64(x.ID.Hi))
-			binary.BigEndian.PutUint64(v[o+8:], uint64(x.ID.Lo))
-			v[o+16] = 2 // one element
-			o += 17
-			{
-				x := x.Partitions[0]
-				_ = x
-				if x.Result == nil {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
-				v[o+30] = 2                                              // one element
-				o += 31
-				{
-					x := x.Aborted[0]
-					_ = x
-					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
-					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
-					v[o+16] = 0 // no tagged fields
-					o += 17
-				}
-				binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // PreferredReadReplica
-				o += 4
-				if len(x.Records) > 16382 {
-					break
-				}
-				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
-					break
-				}
-				b = append(b, 0) // no tagged fields
-			}
-			b = append(b, 0) // no tagged fields
-		}
-		if len(x.Endpoints) > 0 {
-			break
-		}
-		b = append(b, 0) // no tagged fields
 		return b, nil
 	}
 	var b []byte // stays nil if a field can't be written
-	switch version {
-	case 0:
-		b = append_Fetched_v0(dst, x)
-	case 1, 2, 3:
-		b = append_Fetched_v1(dst, x)
-	case 4:
-		b = append_Fetched_v4(dst, x)
-	case 5, 6:
-		b = append_Fetched_v5(dst, x)
-	case 7, 8, 9, 10:
-		b = append_Fetched_v7(dst, x)
-	case 11:
-		b = append_Fetched_v11(dst, x)
-	case 12:
-		b = append_Fetched_v12(dst, x)
-	case 13, 14, 15:
-		b = append_Fetched_v13(dst, x)
-	case 16, 17, 18:
+	switch {
+	case version >= 16 && version <= 18:
 		b = append_Fetched_v16(dst, x)
+	case version >= 13 && version <= 15:
+		b = append_Fetched_v13(dst, x)
+	case version == 12:
+		b = append_Fetched_v12(dst, x)
+	case version == 11:
+		b = append_Fetched_v11(dst, x)
+	case version >= 7 && version <= 10:
+		b = append_Fetched_v7(dst, x)
+	case version >= 5 && version <= 6:
+		b = append_Fetched_v5(dst, x)
+	case version == 4:
+		b = append_Fetched_v4(dst, x)
+	case version >= 1 && version <= 3:
+		b = append_Fetched_v1(dst, x)
+	case version == 0:
+		b = append_Fetched_v0(dst, x)
 	}
 	if b == nil {
 		return append_Fetched_fallback(dst, x, version)
@@ -1698,15 +1756,648 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendResponse with x as the body, but faster.
 // A local x stays on the stack.
 func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	version := h.Version
 	stored := 0 // the header is written only once, since its fields may lie in dst
-	switch h.Version {
-	case 0:
+	switch {
+	case version >= 16 && version <= 18:
+		b := dst
+		end := len(b) + 91
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[91]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := xx.Partitions[0]
+		xxxx := xxx.Aborted[0]
+		var w []byte
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		v[o+8] = 0 // no tagged fields in the header
+		o += 9
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0) // SessionID
+		v[o+10] = 2                            // one element
+		o += 11
+		{
+			x := xx
+			_ = x
+			if x.ID.IsZero() && len(x.Name) > 0 {
+				break
+			}
+			binary.BigEndian.PutUint64(v[o+0:], uint64(x.ID.Hi))
+			binary.BigEndian.PutUint64(v[o+8:], uint64(x.ID.Lo))
+			v[o+16] = 2 // one element
+			o += 17
+			{
+				x := xxx
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
+				v[o+30] = 2                                              // one element
+				o += 31
+				{
+					x := xxxx
+					_ = x
+					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
+					v[o+16] = 0 // no tagged fields
+					o += 17
+				}
+				binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // PreferredReadReplica
+				o += 4
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					o += kwPutLength((*[2]byte)(v[o:]), len(s))
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+			}
+		}
+		b, w = kwExtend(b, 2)
+		w[0] = 0 // no tagged fields
+		w[1] = 0 // no tagged fields
+		if len(x.Endpoints) > 0 {
+			break
+		}
+		b = append(b, 0) // no tagged fields
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case version >= 13 && version <= 15:
+		b := dst
+		end := len(b) + 91
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[91]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := xx.Partitions[0]
+		xxxx := xxx.Aborted[0]
+		var w []byte
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		v[o+8] = 0 // no tagged fields in the header
+		o += 9
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0) // SessionID
+		v[o+10] = 2                            // one element
+		o += 11
+		{
+			x := xx
+			_ = x
+			if x.ID.IsZero() && len(x.Name) > 0 {
+				break
+			}
+			binary.BigEndian.PutUint64(v[o+0:], uint64(x.ID.Hi))
+			binary.BigEndian.PutUint64(v[o+8:], uint64(x.ID.Lo))
+			v[o+16] = 2 // one element
+			o += 17
+			{
+				x := xxx
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
+				v[o+30] = 2                                              // one element
+				o += 31
+				{
+					x := xxxx
+					_ = x
+					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
+					v[o+16] = 0 // no tagged fields
+					o += 17
+				}
+				binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // PreferredReadReplica
+				o += 4
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					o += kwPutLength((*[2]byte)(v[o:]), len(s))
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+			}
+		}
+		b, w = kwExtend(b, 3)
+		w[0] = 0 // no tagged fields
+		w[1] = 0 // no tagged fields
+		w[2] = 0 // no tagged fields
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case version == 12:
+		b := dst
+		end := len(b) + 202
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[202]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := xx.Partitions[0]
+		xxxx := xxx.Aborted[0]
+		var w []byte
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		v[o+8] = 0 // no tagged fields in the header
+		o += 9
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0) // SessionID
+		v[o+10] = 2                            // one element
+		o += 11
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 2 // one element
+			o += 1
+			{
+				x := xxx
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
+				v[o+30] = 2                                              // one element
+				o += 31
+				{
+					x := xxxx
+					_ = x
+					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
+					v[o+16] = 0 // no tagged fields
+					o += 17
+				}
+				binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // PreferredReadReplica
+				o += 4
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					o += kwPutLength((*[2]byte)(v[o:]), len(s))
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+			}
+		}
+		b, w = kwExtend(b, 3)
+		w[0] = 0 // no tagged fields
+		w[1] = 0 // no tagged fields
+		w[2] = 0 // no tagged fields
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case version == 11:
+		b := dst
+		end := len(b) + 212
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[212]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := xx.Partitions[0]
+		xxxx := xxx.Aborted[0]
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0)  // SessionID
+		binary.BigEndian.PutUint32(v[o+10:], 1) // one element
+		o += 14
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+30:], 1)                  // one element
+				o += 34
+				{
+					x := xxxx
+					_ = x
+					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
+					o += 16
+				}
+				binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // PreferredReadReplica
+				o += 4
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+					o += 4
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+			}
+		}
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case version >= 7 && version <= 10:
+		b := dst
+		end := len(b) + 208
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[208]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := xx.Partitions[0]
+		xxxx := xxx.Aborted[0]
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0)  // SessionID
+		binary.BigEndian.PutUint32(v[o+10:], 1) // one element
+		o += 14
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+30:], 1)                  // one element
+				o += 34
+				{
+					x := xxxx
+					_ = x
+					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
+					o += 16
+				}
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+					o += 4
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+			}
+		}
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case version >= 5 && version <= 6:
+		b := dst
+		end := len(b) + 202
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[202]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := xx.Partitions[0]
+		xxxx := xxx.Aborted[0]
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		if (x.Result.Code != 0) && !(func() bool {
+			for i := range x.Topics {
+				if x := &x.Topics[i]; !(x == nil) && (func() bool {
+					for i := range x.Partitions {
+						if x := x.Partitions[i]; !(x == nil || x.Result == nil) && (x.Result.Code != 0) {
+							return true
+						}
+					}
+					return false
+				}()) {
+					return true
+				}
+			}
+			return false
+		}()) {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
+		o += 8
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+30:], 1)                  // one element
+				o += 34
+				{
+					x := xxxx
+					_ = x
+					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
+					o += 16
+				}
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+					o += 4
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+			}
+		}
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case version == 4:
+		b := dst
+		end := len(b) + 194
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[194]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := xx.Partitions[0]
+		xxxx := xxx.Aborted[0]
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		if (x.Result.Code != 0) && !(func() bool {
+			for i := range x.Topics {
+				if x := &x.Topics[i]; !(x == nil) && (func() bool {
+					for i := range x.Partitions {
+						if x := x.Partitions[i]; !(x == nil || x.Result == nil) && (x.Result.Code != 0) {
+							return true
+						}
+					}
+					return false
+				}()) {
+					return true
+				}
+			}
+			return false
+		}()) {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
+		o += 8
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
+				binary.BigEndian.PutUint32(v[o+22:], 1) // one element
+				o += 26
+				{
+					x := xxxx
+					_ = x
+					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
+					o += 16
+				}
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+					o += 4
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+			}
+		}
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case version >= 1 && version <= 3:
+		b := dst
+		end := len(b) + 166
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[166]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := xx.Partitions[0]
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		if (x.Result.Code != 0) && !(func() bool {
+			for i := range x.Topics {
+				if x := &x.Topics[i]; !(x == nil) && (func() bool {
+					for i := range x.Partitions {
+						if x := x.Partitions[i]; !(x == nil || x.Result == nil) && (x.Result.Code != 0) {
+							return true
+						}
+					}
+					return false
+				}()) {
+					return true
+				}
+			}
+			return false
+		}()) {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
+		o += 8
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
+				o += 14
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+					o += 4
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+			}
+		}
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case version == 0:
 		b := dst
 		end := len(b) + 162
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
 		v, o := (*[162]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := xx.Partitions[0]
 		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
@@ -1730,7 +2421,7 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
 			if !(len(x.Name) > 0) && !x.ID.IsZero() {
 				break
@@ -1748,7 +2439,7 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
-				x := x.Partitions[0]
+				x := xxx
 				_ = x
 				if x.Result == nil {
 					break
@@ -1760,592 +2451,18 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
 				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
 				o += 14
-				if len(x.Records) > 16382 {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
-				o += 4
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-			}
-		}
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 1, 2, 3:
-		b := dst
-		end := len(b) + 166
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[166]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
-		o += 8
-		stored = o
-		if (x.Result.Code != 0) && !(func() bool {
-			for i := range x.Topics {
-				if x := &x.Topics[i]; !(x == nil) && (func() bool {
-					for i := range x.Partitions {
-						if x := x.Partitions[i]; !(x == nil || x.Result == nil) && (x.Result.Code != 0) {
-							return true
-						}
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
 					}
-					return false
-				}()) {
-					return true
+					binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+					o += 4
+					b = b[:len(b)+o]
+					b = append(b, s...)
 				}
-			}
-			return false
-		}()) {
-			break
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
-		o += 8
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && !x.ID.IsZero() {
-				break
-			}
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := x.Partitions[0]
-				_ = x
-				if x.Result == nil {
-					break
-				}
-				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
-				o += 14
-				if len(x.Records) > 16382 {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
-				o += 4
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
 			}
 		}
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 4:
-		b := dst
-		end := len(b) + 194
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[194]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
-		o += 8
-		stored = o
-		if (x.Result.Code != 0) && !(func() bool {
-			for i := range x.Topics {
-				if x := &x.Topics[i]; !(x == nil) && (func() bool {
-					for i := range x.Partitions {
-						if x := x.Partitions[i]; !(x == nil || x.Result == nil) && (x.Result.Code != 0) {
-							return true
-						}
-					}
-					return false
-				}()) {
-					return true
-				}
-			}
-			return false
-		}()) {
-			break
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
-		o += 8
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && !x.ID.IsZero() {
-				break
-			}
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := x.Partitions[0]
-				_ = x
-				if x.Result == nil {
-					break
-				}
-				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
-				binary.BigEndian.PutUint32(v[o+22:], 1) // one element
-				o += 26
-				{
-					x := x.Aborted[0]
-					_ = x
-					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
-					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
-					o += 16
-				}
-				if len(x.Records) > 16382 {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
-				o += 4
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-			}
-		}
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 5, 6:
-		b := dst
-		end := len(b) + 202
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[202]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
-		o += 8
-		stored = o
-		if (x.Result.Code != 0) && !(func() bool {
-			for i := range x.Topics {
-				if x := &x.Topics[i]; !(x == nil) && (func() bool {
-					for i := range x.Partitions {
-						if x := x.Partitions[i]; !(x == nil || x.Result == nil) && (x.Result.Code != 0) {
-							return true
-						}
-					}
-					return false
-				}()) {
-					return true
-				}
-			}
-			return false
-		}()) {
-			break
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint32(v[o+4:], 1) // one element
-		o += 8
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && !x.ID.IsZero() {
-				break
-			}
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := x.Partitions[0]
-				_ = x
-				if x.Result == nil {
-					break
-				}
-				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+30:], 1)                  // one element
-				o += 34
-				{
-					x := x.Aborted[0]
-					_ = x
-					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
-					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
-					o += 16
-				}
-				if len(x.Records) > 16382 {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
-				o += 4
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-			}
-		}
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 7, 8, 9, 10:
-		b := dst
-		end := len(b) + 208
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[208]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
-		o += 8
-		stored = o
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:], 0)  // SessionID
-		binary.BigEndian.PutUint32(v[o+10:], 1) // one element
-		o += 14
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && !x.ID.IsZero() {
-				break
-			}
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := x.Partitions[0]
-				_ = x
-				if x.Result == nil {
-					break
-				}
-				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+30:], 1)                  // one element
-				o += 34
-				{
-					x := x.Aborted[0]
-					_ = x
-					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
-					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
-					o += 16
-				}
-				if len(x.Records) > 16382 {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
-				o += 4
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-			}
-		}
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 11:
-		b := dst
-		end := len(b) + 212
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[212]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
-		o += 8
-		stored = o
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:], 0)  // SessionID
-		binary.BigEndian.PutUint32(v[o+10:], 1) // one element
-		o += 14
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && !x.ID.IsZero() {
-				break
-			}
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := x.Partitions[0]
-				_ = x
-				if x.Result == nil {
-					break
-				}
-				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+30:], 1)                  // one element
-				o += 34
-				{
-					x := x.Aborted[0]
-					_ = x
-					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
-					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
-					o += 16
-				}
-				binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // PreferredReadReplica
-				o += 4
-				if len(x.Records) > 16382 {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
-				o += 4
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-			}
-		}
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 12:
-		b := dst
-		end := len(b) + 202
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[202]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
-		v[o+8] = 0 // no tagged fields in the header
-		o += 9
-		stored = o
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:], 0) // SessionID
-		v[o+10] = 2                            // one element
-		o += 11
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && !x.ID.IsZero() {
-				break
-			}
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			v[o+0] = 2 // one element
-			o += 1
-			{
-				x := x.Partitions[0]
-				_ = x
-				if x.Result == nil {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
-				v[o+30] = 2                                              // one element
-				o += 31
-				{
-					x := x.Aborted[0]
-					_ = x
-					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
-					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
-					v[o+16] = 0 // no tagged fields
-					o += 17
-				}
-				binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // PreferredReadReplica
-				o += 4
-				if len(x.Records) > 16382 {
-					break
-				}
-				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
-					break
-				}
-				b = append(b, 0) // no tagged fields
-			}
-			b = append(b, 0) // no tagged fields
-		}
-		b = append(b, 0) // no tagged fields
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 13, 14, 15:
-		b := dst
-		end := len(b) + 91
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[91]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
-		v[o+8] = 0 // no tagged fields in the header
-		o += 9
-		stored = o
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:], 0) // SessionID
-		v[o+10] = 2                            // one element
-		o += 11
-		{
-			x := &x.Topics[0]
-			_ = x
-			if x.ID.IsZero() && len(x.Name) > 0 {
-				break
-			}
-			binary.BigEndian.PutUint64(v[o+0:], uint64(x.ID.Hi))
-			binary.BigEndian.PutUint64(v[o+8:], uint64(x.ID.Lo))
-			v[o+16] = 2 // one element
-			o += 17
-			{
-				x := x.Partitions[0]
-				_ = x
-				if x.Result == nil {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
-				v[o+30] = 2                                              // one element
-				o += 31
-				{
-					x := x.Aborted[0]
-					_ = x
-					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
-					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
-					v[o+16] = 0 // no tagged fields
-					o += 17
-				}
-				binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // PreferredReadReplica
-				o += 4
-				if len(x.Records) > 16382 {
-					break
-				}
-				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
-					break
-				}
-				b = append(b, 0) // no tagged fields
-			}
-			b = append(b, 0) // no tagged fields
-		}
-		b = append(b, 0) // no tagged fields
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 16, 17, 18:
-		b := dst
-		end := len(b) + 91
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[91]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
-		v[o+8] = 0 // no tagged fields in the header
-		o += 9
-		stored = o
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:], 0) // SessionID
-		v[o+10] = 2                            // one element
-		o += 11
-		{
-			x := &x.Topics[0]
-			_ = x
-			if x.ID.IsZero() && len(x.Name) > 0 {
-				break
-			}
-			binary.BigEndian.PutUint64(v[o+0:], uint64(x.ID.Hi))
-			binary.BigEndian.PutUint64(v[o+8:], uint64(x.ID.Lo))
-			v[o+16] = 2 // one element
-			o += 17
-			{
-				x := x.Partitions[0]
-				_ = x
-				if x.Result == nil {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-				binary.BigEndian.PutUint64(v[o+6:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+14:], uint64(x.End))
-				binary.BigEndian.PutUint64(v[o+22:], 0xffffffffffffffff) // LogStartOffset
-				v[o+30] = 2                                              // one element
-				o += 31
-				{
-					x := x.Aborted[0]
-					_ = x
-					binary.BigEndian.PutUint64(v[o+0:], uint64(x.Producer))
-					binary.BigEndian.PutUint64(v[o+8:], uint64(x.First))
-					v[o+16] = 0 // no tagged fields
-					o += 17
-				}
-				binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // PreferredReadReplica
-				o += 4
-				if len(x.Records) > 16382 {
-					break
-				}
-				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
-					break
-				}
-				b = append(b, 0) // no tagged fields
-			}
-			b = append(b, 0) // no tagged fields
-		}
-		if len(x.Endpoints) > 0 {
-			break
-		}
-		b = append(b, 0) // no tagged fields
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
@@ -2360,30 +2477,30 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 		}
 	}
 	var b []byte // stays nil if a field can't be written
-	switch h.Version {
-	case 0:
-		b = append_Fetched_v0(head, x)
-	case 1, 2, 3:
-		b = append_Fetched_v1(head, x)
-	case 4:
-		b = append_Fetched_v4(head, x)
-	case 5, 6:
-		b = append_Fetched_v5(head, x)
-	case 7, 8, 9, 10:
-		b = append_Fetched_v7(head, x)
-	case 11:
-		b = append_Fetched_v11(head, x)
-	case 12:
-		b = append_Fetched_v12(head, x)
-	case 13, 14, 15:
-		b = append_Fetched_v13(head, x)
-	case 16, 17, 18:
+	switch {
+	case version >= 16 && version <= 18:
 		b = append_Fetched_v16(head, x)
+	case version >= 13 && version <= 15:
+		b = append_Fetched_v13(head, x)
+	case version == 12:
+		b = append_Fetched_v12(head, x)
+	case version == 11:
+		b = append_Fetched_v11(head, x)
+	case version >= 7 && version <= 10:
+		b = append_Fetched_v7(head, x)
+	case version >= 5 && version <= 6:
+		b = append_Fetched_v5(head, x)
+	case version == 4:
+		b = append_Fetched_v4(head, x)
+	case version >= 1 && version <= 3:
+		b = append_Fetched_v1(head, x)
+	case version == 0:
+		b = append_Fetched_v0(head, x)
 	}
 	if kwPutSize(b, len(dst)) {
 		return b, nil
 	}
-	b, err := x.AppendTo(head, h.Version)
+	b, err := x.AppendTo(head, version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -2697,8 +2814,8 @@ func (*Described) MessageName() string { return "DescribeTopicPartitionsResponse
 // spare capacity of dst.
 func (x *Described) AppendTo(dst []byte, version int16) ([]byte, error) {
 	var b []byte // stays nil if a field can't be written
-	switch version {
-	case 0:
+	switch {
+	case version == 0:
 		b = append_Described_v0(dst, x)
 	}
 	if b == nil {
@@ -2710,6 +2827,7 @@ func (x *Described) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendResponse with x as the body, but faster.
 // A local x stays on the stack.
 func (x *Described) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	version := h.Version
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	head := dst[:len(dst)+stored]
 	if stored == 0 {
@@ -2722,14 +2840,14 @@ func (x *Described) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]
 		}
 	}
 	var b []byte // stays nil if a field can't be written
-	switch h.Version {
-	case 0:
+	switch {
+	case version == 0:
 		b = append_Described_v0(head, x)
 	}
 	if kwPutSize(b, len(dst)) {
 		return b, nil
 	}
-	b, err := x.AppendTo(head, h.Version)
+	b, err := x.AppendTo(head, version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -3234,421 +3352,15 @@ func (*Joined) MessageName() string { return "JoinGroupResponse" }
 // it returns dst as it was, and an error that names the field. No slice in x may lie in the
 // spare capacity of dst.
 func (x *Joined) AppendTo(dst []byte, version int16) ([]byte, error) {
-	switch version {
-	case 0, 1:
-		b := dst
-		end := len(b) + 528
-		if x == nil || len(x.Members) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[528]byte)(b[len(b):end:end]), 0
-		if x.Skip != false {
-			break
-		}
-		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+2:], 0xffffffff) // GenerationID
-		o += 6
-		if x.Protocol == nil {
-			binary.BigEndian.PutUint16(v[o+0:], 0) // ProtocolName is empty
-			o += 2
-		} else {
-			{
-				s := []byte(*x.Protocol)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-		}
-		binary.BigEndian.PutUint16(v[o+0:], 0) // Leader is empty
-		o += 2
-		{
-			s := []byte(x.ID)
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-		o += 4
-		{
-			x := &x.Members[0]
-			_ = x
-			{
-				s := x.ID
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			{
-				s := []byte(x.Metadata)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
-				o += 4
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-		}
-		b = b[:len(b)+o]
-		return b, nil
-	case 2, 3, 4:
-		b := dst
-		end := len(b) + 532
-		if x == nil || len(x.Members) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[532]byte)(b[len(b):end:end]), 0
-		if x.Skip != false {
-			break
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:], 0xffffffff) // GenerationID
-		o += 10
-		if x.Protocol == nil {
-			binary.BigEndian.PutUint16(v[o+0:], 0) // ProtocolName is empty
-			o += 2
-		} else {
-			{
-				s := []byte(*x.Protocol)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-		}
-		binary.BigEndian.PutUint16(v[o+0:], 0) // Leader is empty
-		o += 2
-		{
-			s := []byte(x.ID)
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-		o += 4
-		{
-			x := &x.Members[0]
-			_ = x
-			{
-				s := x.ID
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			{
-				s := []byte(x.Metadata)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
-				o += 4
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-		}
-		b = b[:len(b)+o]
-		return b, nil
-	case 5:
-		b := dst
-		end := len(b) + 662
-		if x == nil || len(x.Members) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[662]byte)(b[len(b):end:end]), 0
-		if x.Skip != false {
-			break
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:], 0xffffffff) // GenerationID
-		o += 10
-		if x.Protocol == nil {
-			binary.BigEndian.PutUint16(v[o+0:], 0) // ProtocolName is empty
-			o += 2
-		} else {
-			{
-				s := []byte(*x.Protocol)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-		}
-		binary.BigEndian.PutUint16(v[o+0:], 0) // Leader is empty
-		o += 2
-		{
-			s := []byte(x.ID)
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-		o += 4
-		{
-			x := &x.Members[0]
-			_ = x
-			{
-				s := x.ID
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			if x.Instance == nil {
-				binary.BigEndian.PutUint16(v[o+0:], 0xffff) // GroupInstanceID is null
-				o += 2
-			} else {
-				{
-					s := x.Instance
-					if len(s) > 126 {
-						break
-					}
-					binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-					o += 2
-					kwPut((*[126]byte)(v[o:]), s)
-					o += len(s)
-				}
-			}
-			{
-				s := []byte(x.Metadata)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
-				o += 4
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-		}
-		b = b[:len(b)+o]
-		return b, nil
-	case 6:
-		b := dst
-		end := len(b) + 651
-		if x == nil || len(x.Members) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[651]byte)(b[len(b):end:end]), 0
-		if x.Skip != false {
-			break
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:], 0xffffffff) // GenerationID
-		o += 10
-		if x.Protocol == nil {
-			v[o+0] = 1 // ProtocolName is empty
-			o += 1
-		} else {
-			{
-				s := []byte(*x.Protocol)
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-		}
-		v[o+0] = 1 // Leader is empty
-		o += 1
-		{
-			s := []byte(x.ID)
-			if len(s) > 126 {
-				break
-			}
-			v[o+0] = byte(len(s) + 1)
-			o += 1
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		v[o+0] = 2 // one element
-		o += 1
-		{
-			x := &x.Members[0]
-			_ = x
-			{
-				s := x.ID
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			if x.Instance == nil {
-				v[o+0] = 0 // GroupInstanceID is null
-				o += 1
-			} else {
-				{
-					s := x.Instance
-					if len(s) > 126 {
-						break
-					}
-					v[o+0] = byte(len(s) + 1)
-					o += 1
-					kwPut((*[126]byte)(v[o:]), s)
-					o += len(s)
-				}
-			}
-			{
-				s := []byte(x.Metadata)
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
-		}
-		v[o+0] = 0 // no tagged fields
-		o += 1
-		b = b[:len(b)+o]
-		return b, nil
-	case 7, 8:
-		b := dst
-		end := len(b) + 778
-		if x == nil || len(x.Members) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[778]byte)(b[len(b):end:end]), 0
-		if x.Skip != false {
-			break
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:], 0xffffffff) // GenerationID
-		o += 10
-		{
-			s := []byte(x.Type)
-			if len(s) > 126 {
-				break
-			}
-			v[o+0] = byte(len(s) + 1)
-			o += 1
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		if x.Protocol == nil {
-			v[o+0] = 0 // ProtocolName is null
-			o += 1
-		} else {
-			{
-				s := []byte(*x.Protocol)
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-		}
-		v[o+0] = 1 // Leader is empty
-		o += 1
-		{
-			s := []byte(x.ID)
-			if len(s) > 126 {
-				break
-			}
-			v[o+0] = byte(len(s) + 1)
-			o += 1
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		v[o+0] = 2 // one element
-		o += 1
-		{
-			x := &x.Members[0]
-			_ = x
-			{
-				s := x.ID
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			if x.Instance == nil {
-				v[o+0] = 0 // GroupInstanceID is null
-				o += 1
-			} else {
-				{
-					s := x.Instance
-					if len(s) > 126 {
-						break
-					}
-					v[o+0] = byte(len(s) + 1)
-					o += 1
-					kwPut((*[126]byte)(v[o:]), s)
-					o += len(s)
-				}
-			}
-			{
-				s := []byte(x.Metadata)
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
-		}
-		v[o+0] = 0 // no tagged fields
-		o += 1
-		b = b[:len(b)+o]
-		return b, nil
-	case 9:
+	switch {
+	case version == 9:
 		b := dst
 		end := len(b) + 779
 		if x == nil || len(x.Members) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
 		v, o := (*[779]byte)(b[len(b):end:end]), 0
+		xx := &x.Members[0]
 		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
 		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
 		binary.BigEndian.PutUint32(v[o+6:], 0xffffffff) // GenerationID
@@ -3694,7 +3406,7 @@ func (x *Joined) AppendTo(dst []byte, version int16) ([]byte, error) {
 		v[o+0] = 2 // one element
 		o += 1
 		{
-			x := &x.Members[0]
+			x := xx
 			_ = x
 			{
 				s := x.ID
@@ -3731,28 +3443,437 @@ func (x *Joined) AppendTo(dst []byte, version int16) ([]byte, error) {
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
 		}
 		v[o+0] = 0 // no tagged fields
+		v[o+1] = 0 // no tagged fields
+		o += 2
+		b = b[:len(b)+o]
+		return b, nil
+	case version >= 7 && version <= 8:
+		b := dst
+		end := len(b) + 778
+		if x == nil || len(x.Members) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[778]byte)(b[len(b):end:end]), 0
+		xx := &x.Members[0]
+		if x.Skip != false {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0xffffffff) // GenerationID
+		o += 10
+		{
+			s := []byte(x.Type)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		if x.Protocol == nil {
+			v[o+0] = 0 // ProtocolName is null
+			o += 1
+		} else {
+			{
+				s := []byte(*x.Protocol)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 1 // Leader is empty
 		o += 1
+		{
+			s := []byte(x.ID)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 2 // one element
+		o += 1
+		{
+			x := xx
+			_ = x
+			{
+				s := x.ID
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			if x.Instance == nil {
+				v[o+0] = 0 // GroupInstanceID is null
+				o += 1
+			} else {
+				{
+					s := x.Instance
+					if len(s) > 126 {
+						break
+					}
+					v[o+0] = byte(len(s) + 1)
+					o += 1
+					kwPut((*[126]byte)(v[o:]), s)
+					o += len(s)
+				}
+			}
+			{
+				s := []byte(x.Metadata)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 0 // no tagged fields
+		v[o+1] = 0 // no tagged fields
+		o += 2
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 6:
+		b := dst
+		end := len(b) + 651
+		if x == nil || len(x.Members) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[651]byte)(b[len(b):end:end]), 0
+		xx := &x.Members[0]
+		if x.Skip != false {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0xffffffff) // GenerationID
+		o += 10
+		if x.Protocol == nil {
+			v[o+0] = 1 // ProtocolName is empty
+			o += 1
+		} else {
+			{
+				s := []byte(*x.Protocol)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 1 // Leader is empty
+		o += 1
+		{
+			s := []byte(x.ID)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 2 // one element
+		o += 1
+		{
+			x := xx
+			_ = x
+			{
+				s := x.ID
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			if x.Instance == nil {
+				v[o+0] = 0 // GroupInstanceID is null
+				o += 1
+			} else {
+				{
+					s := x.Instance
+					if len(s) > 126 {
+						break
+					}
+					v[o+0] = byte(len(s) + 1)
+					o += 1
+					kwPut((*[126]byte)(v[o:]), s)
+					o += len(s)
+				}
+			}
+			{
+				s := []byte(x.Metadata)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 0 // no tagged fields
+		v[o+1] = 0 // no tagged fields
+		o += 2
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 5:
+		b := dst
+		end := len(b) + 662
+		if x == nil || len(x.Members) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[662]byte)(b[len(b):end:end]), 0
+		xx := &x.Members[0]
+		if x.Skip != false {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0xffffffff) // GenerationID
+		o += 10
+		if x.Protocol == nil {
+			binary.BigEndian.PutUint16(v[o+0:], 0) // ProtocolName is empty
+			o += 2
+		} else {
+			{
+				s := []byte(*x.Protocol)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		binary.BigEndian.PutUint16(v[o+0:], 0) // Leader is empty
+		o += 2
+		{
+			s := []byte(x.ID)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+		o += 4
+		{
+			x := xx
+			_ = x
+			{
+				s := x.ID
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			if x.Instance == nil {
+				binary.BigEndian.PutUint16(v[o+0:], 0xffff) // GroupInstanceID is null
+				o += 2
+			} else {
+				{
+					s := x.Instance
+					if len(s) > 126 {
+						break
+					}
+					binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+					o += 2
+					kwPut((*[126]byte)(v[o:]), s)
+					o += len(s)
+				}
+			}
+			{
+				s := []byte(x.Metadata)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+				o += 4
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	case version >= 2 && version <= 4:
+		b := dst
+		end := len(b) + 532
+		if x == nil || len(x.Members) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[532]byte)(b[len(b):end:end]), 0
+		xx := &x.Members[0]
+		if x.Skip != false {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0xffffffff) // GenerationID
+		o += 10
+		if x.Protocol == nil {
+			binary.BigEndian.PutUint16(v[o+0:], 0) // ProtocolName is empty
+			o += 2
+		} else {
+			{
+				s := []byte(*x.Protocol)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		binary.BigEndian.PutUint16(v[o+0:], 0) // Leader is empty
+		o += 2
+		{
+			s := []byte(x.ID)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+		o += 4
+		{
+			x := xx
+			_ = x
+			{
+				s := x.ID
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.Metadata)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+				o += 4
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	case version >= 0 && version <= 1:
+		b := dst
+		end := len(b) + 528
+		if x == nil || len(x.Members) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[528]byte)(b[len(b):end:end]), 0
+		xx := &x.Members[0]
+		if x.Skip != false {
+			break
+		}
+		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+2:], 0xffffffff) // GenerationID
+		o += 6
+		if x.Protocol == nil {
+			binary.BigEndian.PutUint16(v[o+0:], 0) // ProtocolName is empty
+			o += 2
+		} else {
+			{
+				s := []byte(*x.Protocol)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		binary.BigEndian.PutUint16(v[o+0:], 0) // Leader is empty
+		o += 2
+		{
+			s := []byte(x.ID)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+		o += 4
+		{
+			x := xx
+			_ = x
+			{
+				s := x.ID
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.Metadata)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+				o += 4
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
 		b = b[:len(b)+o]
 		return b, nil
 	}
 	var b []byte // stays nil if a field can't be written
-	switch version {
-	case 0, 1:
-		b = append_Joined_v0(dst, x)
-	case 2, 3, 4:
-		b = append_Joined_v2(dst, x)
-	case 5:
-		b = append_Joined_v5(dst, x)
-	case 6:
-		b = append_Joined_v6(dst, x)
-	case 7, 8:
-		b = append_Joined_v7(dst, x)
-	case 9:
+	switch {
+	case version == 9:
 		b = append_Joined_v9(dst, x)
+	case version >= 7 && version <= 8:
+		b = append_Joined_v7(dst, x)
+	case version == 6:
+		b = append_Joined_v6(dst, x)
+	case version == 5:
+		b = append_Joined_v5(dst, x)
+	case version >= 2 && version <= 4:
+		b = append_Joined_v2(dst, x)
+	case version >= 0 && version <= 1:
+		b = append_Joined_v0(dst, x)
 	}
 	if b == nil {
 		return append_Joined_fallback(dst, x, version)
@@ -3763,444 +3884,17 @@ func (x *Joined) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendResponse with x as the body, but faster.
 // A local x stays on the stack.
 func (x *Joined) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	version := h.Version
 	stored := 0 // the header is written only once, since its fields may lie in dst
-	switch h.Version {
-	case 0, 1:
-		b := dst
-		end := len(b) + 536
-		if x == nil || len(x.Members) != 1 || h.Key != fastcodec.JoinGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[536]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
-		o += 8
-		stored = o
-		if x.Skip != false {
-			break
-		}
-		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+2:], 0xffffffff) // GenerationID
-		o += 6
-		if x.Protocol == nil {
-			binary.BigEndian.PutUint16(v[o+0:], 0) // ProtocolName is empty
-			o += 2
-		} else {
-			{
-				s := []byte(*x.Protocol)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-		}
-		binary.BigEndian.PutUint16(v[o+0:], 0) // Leader is empty
-		o += 2
-		{
-			s := []byte(x.ID)
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-		o += 4
-		{
-			x := &x.Members[0]
-			_ = x
-			{
-				s := x.ID
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			{
-				s := []byte(x.Metadata)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
-				o += 4
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-		}
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 2, 3, 4:
-		b := dst
-		end := len(b) + 540
-		if x == nil || len(x.Members) != 1 || h.Key != fastcodec.JoinGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[540]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
-		o += 8
-		stored = o
-		if x.Skip != false {
-			break
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:], 0xffffffff) // GenerationID
-		o += 10
-		if x.Protocol == nil {
-			binary.BigEndian.PutUint16(v[o+0:], 0) // ProtocolName is empty
-			o += 2
-		} else {
-			{
-				s := []byte(*x.Protocol)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-		}
-		binary.BigEndian.PutUint16(v[o+0:], 0) // Leader is empty
-		o += 2
-		{
-			s := []byte(x.ID)
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-		o += 4
-		{
-			x := &x.Members[0]
-			_ = x
-			{
-				s := x.ID
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			{
-				s := []byte(x.Metadata)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
-				o += 4
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-		}
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 5:
-		b := dst
-		end := len(b) + 670
-		if x == nil || len(x.Members) != 1 || h.Key != fastcodec.JoinGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[670]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
-		o += 8
-		stored = o
-		if x.Skip != false {
-			break
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:], 0xffffffff) // GenerationID
-		o += 10
-		if x.Protocol == nil {
-			binary.BigEndian.PutUint16(v[o+0:], 0) // ProtocolName is empty
-			o += 2
-		} else {
-			{
-				s := []byte(*x.Protocol)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-		}
-		binary.BigEndian.PutUint16(v[o+0:], 0) // Leader is empty
-		o += 2
-		{
-			s := []byte(x.ID)
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-		o += 4
-		{
-			x := &x.Members[0]
-			_ = x
-			{
-				s := x.ID
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			if x.Instance == nil {
-				binary.BigEndian.PutUint16(v[o+0:], 0xffff) // GroupInstanceID is null
-				o += 2
-			} else {
-				{
-					s := x.Instance
-					if len(s) > 126 {
-						break
-					}
-					binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-					o += 2
-					kwPut((*[126]byte)(v[o:]), s)
-					o += len(s)
-				}
-			}
-			{
-				s := []byte(x.Metadata)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
-				o += 4
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-		}
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 6:
-		b := dst
-		end := len(b) + 660
-		if x == nil || len(x.Members) != 1 || h.Key != fastcodec.JoinGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[660]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
-		v[o+8] = 0 // no tagged fields in the header
-		o += 9
-		stored = o
-		if x.Skip != false {
-			break
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:], 0xffffffff) // GenerationID
-		o += 10
-		if x.Protocol == nil {
-			v[o+0] = 1 // ProtocolName is empty
-			o += 1
-		} else {
-			{
-				s := []byte(*x.Protocol)
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-		}
-		v[o+0] = 1 // Leader is empty
-		o += 1
-		{
-			s := []byte(x.ID)
-			if len(s) > 126 {
-				break
-			}
-			v[o+0] = byte(len(s) + 1)
-			o += 1
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		v[o+0] = 2 // one element
-		o += 1
-		{
-			x := &x.Members[0]
-			_ = x
-			{
-				s := x.ID
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			if x.Instance == nil {
-				v[o+0] = 0 // GroupInstanceID is null
-				o += 1
-			} else {
-				{
-					s := x.Instance
-					if len(s) > 126 {
-						break
-					}
-					v[o+0] = byte(len(s) + 1)
-					o += 1
-					kwPut((*[126]byte)(v[o:]), s)
-					o += len(s)
-				}
-			}
-			{
-				s := []byte(x.Metadata)
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
-		}
-		v[o+0] = 0 // no tagged fields
-		o += 1
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 7, 8:
-		b := dst
-		end := len(b) + 787
-		if x == nil || len(x.Members) != 1 || h.Key != fastcodec.JoinGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[787]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
-		v[o+8] = 0 // no tagged fields in the header
-		o += 9
-		stored = o
-		if x.Skip != false {
-			break
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+6:], 0xffffffff) // GenerationID
-		o += 10
-		{
-			s := []byte(x.Type)
-			if len(s) > 126 {
-				break
-			}
-			v[o+0] = byte(len(s) + 1)
-			o += 1
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		if x.Protocol == nil {
-			v[o+0] = 0 // ProtocolName is null
-			o += 1
-		} else {
-			{
-				s := []byte(*x.Protocol)
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-		}
-		v[o+0] = 1 // Leader is empty
-		o += 1
-		{
-			s := []byte(x.ID)
-			if len(s) > 126 {
-				break
-			}
-			v[o+0] = byte(len(s) + 1)
-			o += 1
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		v[o+0] = 2 // one element
-		o += 1
-		{
-			x := &x.Members[0]
-			_ = x
-			{
-				s := x.ID
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			if x.Instance == nil {
-				v[o+0] = 0 // GroupInstanceID is null
-				o += 1
-			} else {
-				{
-					s := x.Instance
-					if len(s) > 126 {
-						break
-					}
-					v[o+0] = byte(len(s) + 1)
-					o += 1
-					kwPut((*[126]byte)(v[o:]), s)
-					o += len(s)
-				}
-			}
-			{
-				s := []byte(x.Metadata)
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
-		}
-		v[o+0] = 0 // no tagged fields
-		o += 1
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 9:
+	switch {
+	case version == 9:
 		b := dst
 		end := len(b) + 788
 		if x == nil || len(x.Members) != 1 || h.Key != fastcodec.JoinGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
 			break
 		}
 		v, o := (*[788]byte)(b[len(b):end:end]), 0
+		xx := &x.Members[0]
 		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		v[o+8] = 0 // no tagged fields in the header
 		o += 9
@@ -4250,7 +3944,7 @@ func (x *Joined) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byt
 		v[o+0] = 2 // one element
 		o += 1
 		{
-			x := &x.Members[0]
+			x := xx
 			_ = x
 			{
 				s := x.ID
@@ -4287,13 +3981,444 @@ func (x *Joined) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byt
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
 		}
 		v[o+0] = 0 // no tagged fields
-		o += 1
+		v[o+1] = 0 // no tagged fields
+		o += 2
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case version >= 7 && version <= 8:
+		b := dst
+		end := len(b) + 787
+		if x == nil || len(x.Members) != 1 || h.Key != fastcodec.JoinGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[787]byte)(b[len(b):end:end]), 0
+		xx := &x.Members[0]
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		v[o+8] = 0 // no tagged fields in the header
+		o += 9
+		stored = o
+		if x.Skip != false {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0xffffffff) // GenerationID
+		o += 10
+		{
+			s := []byte(x.Type)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		if x.Protocol == nil {
+			v[o+0] = 0 // ProtocolName is null
+			o += 1
+		} else {
+			{
+				s := []byte(*x.Protocol)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 1 // Leader is empty
+		o += 1
+		{
+			s := []byte(x.ID)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 2 // one element
+		o += 1
+		{
+			x := xx
+			_ = x
+			{
+				s := x.ID
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			if x.Instance == nil {
+				v[o+0] = 0 // GroupInstanceID is null
+				o += 1
+			} else {
+				{
+					s := x.Instance
+					if len(s) > 126 {
+						break
+					}
+					v[o+0] = byte(len(s) + 1)
+					o += 1
+					kwPut((*[126]byte)(v[o:]), s)
+					o += len(s)
+				}
+			}
+			{
+				s := []byte(x.Metadata)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 0 // no tagged fields
+		v[o+1] = 0 // no tagged fields
+		o += 2
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 6:
+		b := dst
+		end := len(b) + 660
+		if x == nil || len(x.Members) != 1 || h.Key != fastcodec.JoinGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[660]byte)(b[len(b):end:end]), 0
+		xx := &x.Members[0]
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		v[o+8] = 0 // no tagged fields in the header
+		o += 9
+		stored = o
+		if x.Skip != false {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0xffffffff) // GenerationID
+		o += 10
+		if x.Protocol == nil {
+			v[o+0] = 1 // ProtocolName is empty
+			o += 1
+		} else {
+			{
+				s := []byte(*x.Protocol)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 1 // Leader is empty
+		o += 1
+		{
+			s := []byte(x.ID)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 2 // one element
+		o += 1
+		{
+			x := xx
+			_ = x
+			{
+				s := x.ID
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			if x.Instance == nil {
+				v[o+0] = 0 // GroupInstanceID is null
+				o += 1
+			} else {
+				{
+					s := x.Instance
+					if len(s) > 126 {
+						break
+					}
+					v[o+0] = byte(len(s) + 1)
+					o += 1
+					kwPut((*[126]byte)(v[o:]), s)
+					o += len(s)
+				}
+			}
+			{
+				s := []byte(x.Metadata)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 0 // no tagged fields
+		v[o+1] = 0 // no tagged fields
+		o += 2
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 5:
+		b := dst
+		end := len(b) + 670
+		if x == nil || len(x.Members) != 1 || h.Key != fastcodec.JoinGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[670]byte)(b[len(b):end:end]), 0
+		xx := &x.Members[0]
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		if x.Skip != false {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0xffffffff) // GenerationID
+		o += 10
+		if x.Protocol == nil {
+			binary.BigEndian.PutUint16(v[o+0:], 0) // ProtocolName is empty
+			o += 2
+		} else {
+			{
+				s := []byte(*x.Protocol)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		binary.BigEndian.PutUint16(v[o+0:], 0) // Leader is empty
+		o += 2
+		{
+			s := []byte(x.ID)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+		o += 4
+		{
+			x := xx
+			_ = x
+			{
+				s := x.ID
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			if x.Instance == nil {
+				binary.BigEndian.PutUint16(v[o+0:], 0xffff) // GroupInstanceID is null
+				o += 2
+			} else {
+				{
+					s := x.Instance
+					if len(s) > 126 {
+						break
+					}
+					binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+					o += 2
+					kwPut((*[126]byte)(v[o:]), s)
+					o += len(s)
+				}
+			}
+			{
+				s := []byte(x.Metadata)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+				o += 4
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
+		return b, nil
+	case version >= 2 && version <= 4:
+		b := dst
+		end := len(b) + 540
+		if x == nil || len(x.Members) != 1 || h.Key != fastcodec.JoinGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[540]byte)(b[len(b):end:end]), 0
+		xx := &x.Members[0]
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		if x.Skip != false {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 0xffffffff) // GenerationID
+		o += 10
+		if x.Protocol == nil {
+			binary.BigEndian.PutUint16(v[o+0:], 0) // ProtocolName is empty
+			o += 2
+		} else {
+			{
+				s := []byte(*x.Protocol)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		binary.BigEndian.PutUint16(v[o+0:], 0) // Leader is empty
+		o += 2
+		{
+			s := []byte(x.ID)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+		o += 4
+		{
+			x := xx
+			_ = x
+			{
+				s := x.ID
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.Metadata)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+				o += 4
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
+		return b, nil
+	case version >= 0 && version <= 1:
+		b := dst
+		end := len(b) + 536
+		if x == nil || len(x.Members) != 1 || h.Key != fastcodec.JoinGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[536]byte)(b[len(b):end:end]), 0
+		xx := &x.Members[0]
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		if x.Skip != false {
+			break
+		}
+		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+2:], 0xffffffff) // GenerationID
+		o += 6
+		if x.Protocol == nil {
+			binary.BigEndian.PutUint16(v[o+0:], 0) // ProtocolName is empty
+			o += 2
+		} else {
+			{
+				s := []byte(*x.Protocol)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		binary.BigEndian.PutUint16(v[o+0:], 0) // Leader is empty
+		o += 2
+		{
+			s := []byte(x.ID)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+		o += 4
+		{
+			x := xx
+			_ = x
+			{
+				s := x.ID
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.Metadata)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+				o += 4
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
 		return b, nil
 	}
 	head := dst[:len(dst)+stored]
@@ -4307,24 +4432,24 @@ func (x *Joined) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byt
 		}
 	}
 	var b []byte // stays nil if a field can't be written
-	switch h.Version {
-	case 0, 1:
-		b = append_Joined_v0(head, x)
-	case 2, 3, 4:
-		b = append_Joined_v2(head, x)
-	case 5:
-		b = append_Joined_v5(head, x)
-	case 6:
-		b = append_Joined_v6(head, x)
-	case 7, 8:
-		b = append_Joined_v7(head, x)
-	case 9:
+	switch {
+	case version == 9:
 		b = append_Joined_v9(head, x)
+	case version >= 7 && version <= 8:
+		b = append_Joined_v7(head, x)
+	case version == 6:
+		b = append_Joined_v6(head, x)
+	case version == 5:
+		b = append_Joined_v5(head, x)
+	case version >= 2 && version <= 4:
+		b = append_Joined_v2(head, x)
+	case version >= 0 && version <= 1:
+		b = append_Joined_v0(head, x)
 	}
 	if kwPutSize(b, len(dst)) {
 		return b, nil
 	}
-	b, err := x.AppendTo(head, h.Version)
+	b, err := x.AppendTo(head, version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -5193,14 +5318,16 @@ func (*Fetching) MessageName() string { return "FetchRequest" }
 // it returns dst as it was, and an error that names the field. No slice in x may lie in the
 // spare capacity of dst.
 func (x *Fetching) AppendTo(dst []byte, version int16) ([]byte, error) {
-	switch version {
-	case 0, 1, 2:
+	switch {
+	case version >= 5 && version <= 6:
 		b := dst
-		end := len(b) + 164
+		end := len(b) + 177
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		v, o := (*[164]byte)(b[len(b):end:end]), 0
+		v, o := (*[177]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
 		if x.Replica != nil && (x.Replica.ID != -1) {
 			break
 		}
@@ -5212,11 +5339,13 @@ func (x *Fetching) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
 		binary.BigEndian.PutUint32(v[o+4:], uint32(x.Wait))
-		binary.BigEndian.PutUint32(v[o+8:], 0)  // MinBytes
-		binary.BigEndian.PutUint32(v[o+12:], 1) // one element
-		o += 16
+		binary.BigEndian.PutUint32(v[o+8:], 0)           // MinBytes
+		binary.BigEndian.PutUint32(v[o+12:], 2147483647) // MaxBytes
+		v[o+16] = 0                                      // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:], 1)          // one element
+		o += 21
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
 			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
 				break
@@ -5234,7 +5363,62 @@ func (x *Fetching) AppendTo(dst []byte, version int16) ([]byte, error) {
 			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
-				x := &x.Partitions[0]
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint64(v[o+12:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+20:], 1048576)            // PartitionMaxBytes
+				o += 24
+			}
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 4:
+		b := dst
+		end := len(b) + 169
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[169]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		if x.Replica != nil && (x.Replica.ID != -1) {
+			break
+		}
+		if x.Session != 0 {
+			break
+		}
+		if len(x.Forgotten) > 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.Wait))
+		binary.BigEndian.PutUint32(v[o+8:], 0)           // MinBytes
+		binary.BigEndian.PutUint32(v[o+12:], 2147483647) // MaxBytes
+		v[o+16] = 0                                      // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:], 1)          // one element
+		o += 21
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
@@ -5244,13 +5428,15 @@ func (x *Fetching) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		b = b[:len(b)+o]
 		return b, nil
-	case 3:
+	case version == 3:
 		b := dst
 		end := len(b) + 168
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
 		v, o := (*[168]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
 		if x.Replica != nil && (x.Replica.ID != -1) {
 			break
 		}
@@ -5267,7 +5453,7 @@ func (x *Fetching) AppendTo(dst []byte, version int16) ([]byte, error) {
 		binary.BigEndian.PutUint32(v[o+16:], 1)          // one element
 		o += 20
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
 			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
 				break
@@ -5285,7 +5471,7 @@ func (x *Fetching) AppendTo(dst []byte, version int16) ([]byte, error) {
 			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
-				x := &x.Partitions[0]
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
@@ -5295,13 +5481,15 @@ func (x *Fetching) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		b = b[:len(b)+o]
 		return b, nil
-	case 4:
+	case version >= 0 && version <= 2:
 		b := dst
-		end := len(b) + 169
+		end := len(b) + 164
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		v, o := (*[169]byte)(b[len(b):end:end]), 0
+		v, o := (*[164]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
 		if x.Replica != nil && (x.Replica.ID != -1) {
 			break
 		}
@@ -5313,13 +5501,11 @@ func (x *Fetching) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
 		binary.BigEndian.PutUint32(v[o+4:], uint32(x.Wait))
-		binary.BigEndian.PutUint32(v[o+8:], 0)           // MinBytes
-		binary.BigEndian.PutUint32(v[o+12:], 2147483647) // MaxBytes
-		v[o+16] = 0                                      // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+17:], 1)          // one element
-		o += 21
+		binary.BigEndian.PutUint32(v[o+8:], 0)  // MinBytes
+		binary.BigEndian.PutUint32(v[o+12:], 1) // one element
+		o += 16
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
 			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
 				break
@@ -5337,96 +5523,43 @@ func (x *Fetching) AppendTo(dst []byte, version int16) ([]byte, error) {
 			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
-				x := &x.Partitions[0]
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
 				binary.BigEndian.PutUint32(v[o+12:], 1048576) // PartitionMaxBytes
 				o += 16
-			}
-		}
-		b = b[:len(b)+o]
-		return b, nil
-	case 5, 6:
-		b := dst
-		end := len(b) + 177
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[177]byte)(b[len(b):end:end]), 0
-		if x.Replica != nil && (x.Replica.ID != -1) {
-			break
-		}
-		if x.Session != 0 {
-			break
-		}
-		if len(x.Forgotten) > 0 {
-			break
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:], uint32(x.Wait))
-		binary.BigEndian.PutUint32(v[o+8:], 0)           // MinBytes
-		binary.BigEndian.PutUint32(v[o+12:], 2147483647) // MaxBytes
-		v[o+16] = 0                                      // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+17:], 1)          // one element
-		o += 21
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
-				break
-			}
-			{
-				s := []byte(x.Name)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
-				binary.BigEndian.PutUint64(v[o+12:], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+20:], 1048576)            // PartitionMaxBytes
-				o += 24
 			}
 		}
 		b = b[:len(b)+o]
 		return b, nil
 	}
 	var b []byte // stays nil if a field can't be written
-	switch version {
-	case 0, 1, 2:
-		b = append_Fetching_v0(dst, x)
-	case 3:
-		b = append_Fetching_v3(dst, x)
-	case 4:
-		b = append_Fetching_v4(dst, x)
-	case 5, 6:
-		b = append_Fetching_v5(dst, x)
-	case 7, 8:
-		b = append_Fetching_v7(dst, x)
-	case 9, 10:
-		b = append_Fetching_v9(dst, x)
-	case 11:
-		b = append_Fetching_v11(dst, x)
-	case 12:
-		b = append_Fetching_v12(dst, x)
-	case 13, 14:
-		b = append_Fetching_v13(dst, x)
-	case 15, 16:
-		b = append_Fetching_v15(dst, x)
-	case 17:
-		b = append_Fetching_v17(dst, x)
-	case 18:
+	switch {
+	case version == 18:
 		b = append_Fetching_v18(dst, x)
+	case version == 17:
+		b = append_Fetching_v17(dst, x)
+	case version >= 15 && version <= 16:
+		b = append_Fetching_v15(dst, x)
+	case version >= 13 && version <= 14:
+		b = append_Fetching_v13(dst, x)
+	case version == 12:
+		b = append_Fetching_v12(dst, x)
+	case version == 11:
+		b = append_Fetching_v11(dst, x)
+	case version >= 9 && version <= 10:
+		b = append_Fetching_v9(dst, x)
+	case version >= 7 && version <= 8:
+		b = append_Fetching_v7(dst, x)
+	case version >= 5 && version <= 6:
+		b = append_Fetching_v5(dst, x)
+	case version == 4:
+		b = append_Fetching_v4(dst, x)
+	case version == 3:
+		b = append_Fetching_v3(dst, x)
+	case version >= 0 && version <= 2:
+		b = append_Fetching_v0(dst, x)
 	}
 	if b == nil {
 		return append_Fetching_fallback(dst, x, version)
@@ -5437,28 +5570,30 @@ func (x *Fetching) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendRequest with x as the body, but faster.
 // A local x stays on the stack.
 func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	version := h.Version
 	stored := 0 // the header is written only once, since its fields may lie in dst
-	switch h.Version {
-	case 0, 1, 2:
+	switch {
+	case version >= 5 && version <= 6:
 		b := dst
-		end := len(b) + 304
+		end := len(b) + 317
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		v, o := (*[304]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 1<<16|uint32(h.Version))
+		v, o := (*[317]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		v[o+4] = 0 // the API key
+		v[o+5] = 1 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
 		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
+		id := h.ClientID
+		if len(id) > 126 {
+			break
 		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
 		stored = o
 		if x.Replica != nil && (x.Replica.ID != -1) {
 			break
@@ -5471,11 +5606,13 @@ func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 		}
 		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
 		binary.BigEndian.PutUint32(v[o+4:], uint32(x.Wait))
-		binary.BigEndian.PutUint32(v[o+8:], 0)  // MinBytes
-		binary.BigEndian.PutUint32(v[o+12:], 1) // one element
-		o += 16
+		binary.BigEndian.PutUint32(v[o+8:], 0)           // MinBytes
+		binary.BigEndian.PutUint32(v[o+12:], 2147483647) // MaxBytes
+		v[o+16] = 0                                      // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:], 1)          // one element
+		o += 21
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
 			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
 				break
@@ -5493,7 +5630,76 @@ func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
-				x := &x.Partitions[0]
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
+				binary.BigEndian.PutUint64(v[o+12:], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+20:], 1048576)            // PartitionMaxBytes
+				o += 24
+			}
+		}
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 4:
+		b := dst
+		end := len(b) + 309
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[309]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		v[o+4] = 0 // the API key
+		v[o+5] = 1 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
+		o += 12
+		id := h.ClientID
+		if len(id) > 126 {
+			break
+		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
+		stored = o
+		if x.Replica != nil && (x.Replica.ID != -1) {
+			break
+		}
+		if x.Session != 0 {
+			break
+		}
+		if len(x.Forgotten) > 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:], uint32(x.Wait))
+		binary.BigEndian.PutUint32(v[o+8:], 0)           // MinBytes
+		binary.BigEndian.PutUint32(v[o+12:], 2147483647) // MaxBytes
+		v[o+16] = 0                                      // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:], 1)          // one element
+		o += 21
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
+			{
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
@@ -5501,29 +5707,30 @@ func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 				o += 16
 			}
 		}
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
-	case 3:
+	case version == 3:
 		b := dst
 		end := len(b) + 308
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
 		v, o := (*[308]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 1<<16|uint32(h.Version))
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		v[o+4] = 0 // the API key
+		v[o+5] = 1 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
 		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
+		id := h.ClientID
+		if len(id) > 126 {
+			break
 		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
 		stored = o
 		if x.Replica != nil && (x.Replica.ID != -1) {
 			break
@@ -5541,7 +5748,7 @@ func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 		binary.BigEndian.PutUint32(v[o+16:], 1)          // one element
 		o += 20
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
 			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
 				break
@@ -5559,7 +5766,7 @@ func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
-				x := &x.Partitions[0]
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
@@ -5567,29 +5774,30 @@ func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 				o += 16
 			}
 		}
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
-	case 4:
+	case version >= 0 && version <= 2:
 		b := dst
-		end := len(b) + 309
+		end := len(b) + 304
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		v, o := (*[309]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 1<<16|uint32(h.Version))
+		v, o := (*[304]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		v[o+4] = 0 // the API key
+		v[o+5] = 1 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
 		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
+		id := h.ClientID
+		if len(id) > 126 {
+			break
 		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
 		stored = o
 		if x.Replica != nil && (x.Replica.ID != -1) {
 			break
@@ -5602,13 +5810,11 @@ func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 		}
 		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
 		binary.BigEndian.PutUint32(v[o+4:], uint32(x.Wait))
-		binary.BigEndian.PutUint32(v[o+8:], 0)           // MinBytes
-		binary.BigEndian.PutUint32(v[o+12:], 2147483647) // MaxBytes
-		v[o+16] = 0                                      // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+17:], 1)          // one element
-		o += 21
+		binary.BigEndian.PutUint32(v[o+8:], 0)  // MinBytes
+		binary.BigEndian.PutUint32(v[o+12:], 1) // one element
+		o += 16
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
 			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
 				break
@@ -5626,7 +5832,7 @@ func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
-				x := &x.Partitions[0]
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
@@ -5634,76 +5840,8 @@ func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 				o += 16
 			}
 		}
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 5, 6:
-		b := dst
-		end := len(b) + 317
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[317]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 1<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
-		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		stored = o
-		if x.Replica != nil && (x.Replica.ID != -1) {
-			break
-		}
-		if x.Session != 0 {
-			break
-		}
-		if len(x.Forgotten) > 0 {
-			break
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+4:], uint32(x.Wait))
-		binary.BigEndian.PutUint32(v[o+8:], 0)           // MinBytes
-		binary.BigEndian.PutUint32(v[o+12:], 2147483647) // MaxBytes
-		v[o+16] = 0                                      // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+17:], 1)          // one element
-		o += 21
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
-				break
-			}
-			{
-				s := []byte(x.Name)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				binary.BigEndian.PutUint64(v[o+4:], uint64(x.Next))
-				binary.BigEndian.PutUint64(v[o+12:], 0xffffffffffffffff) // LogStartOffset
-				binary.BigEndian.PutUint32(v[o+20:], 1048576)            // PartitionMaxBytes
-				o += 24
-			}
-		}
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
 	head := dst[:len(dst)+stored]
@@ -5717,36 +5855,36 @@ func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 		}
 	}
 	var b []byte // stays nil if a field can't be written
-	switch h.Version {
-	case 0, 1, 2:
-		b = append_Fetching_v0(head, x)
-	case 3:
-		b = append_Fetching_v3(head, x)
-	case 4:
-		b = append_Fetching_v4(head, x)
-	case 5, 6:
-		b = append_Fetching_v5(head, x)
-	case 7, 8:
-		b = append_Fetching_v7(head, x)
-	case 9, 10:
-		b = append_Fetching_v9(head, x)
-	case 11:
-		b = append_Fetching_v11(head, x)
-	case 12:
-		b = append_Fetching_v12(head, x)
-	case 13, 14:
-		b = append_Fetching_v13(head, x)
-	case 15, 16:
-		b = append_Fetching_v15(head, x)
-	case 17:
-		b = append_Fetching_v17(head, x)
-	case 18:
+	switch {
+	case version == 18:
 		b = append_Fetching_v18(head, x)
+	case version == 17:
+		b = append_Fetching_v17(head, x)
+	case version >= 15 && version <= 16:
+		b = append_Fetching_v15(head, x)
+	case version >= 13 && version <= 14:
+		b = append_Fetching_v13(head, x)
+	case version == 12:
+		b = append_Fetching_v12(head, x)
+	case version == 11:
+		b = append_Fetching_v11(head, x)
+	case version >= 9 && version <= 10:
+		b = append_Fetching_v9(head, x)
+	case version >= 7 && version <= 8:
+		b = append_Fetching_v7(head, x)
+	case version >= 5 && version <= 6:
+		b = append_Fetching_v5(head, x)
+	case version == 4:
+		b = append_Fetching_v4(head, x)
+	case version == 3:
+		b = append_Fetching_v3(head, x)
+	case version >= 0 && version <= 2:
+		b = append_Fetching_v0(head, x)
 	}
 	if kwPutSize(b, len(dst)) {
 		return b, nil
 	}
-	b, err := x.AppendTo(head, h.Version)
+	b, err := x.AppendTo(head, version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -5953,34 +6091,44 @@ func (*Deleting) MessageName() string { return "DeleteTopicsRequest" }
 // it returns dst as it was, and an error that names the field. No slice in x may lie in the
 // spare capacity of dst.
 func (x *Deleting) AppendTo(dst []byte, version int16) ([]byte, error) {
-	switch version {
-	case 0, 1, 2, 3:
+	switch {
+	case version == 6:
 		b := dst
-		end := len(b) + 136
-		if x == nil || len(x.Names) != 1 || uint(end) > uint(cap(b)) {
+		end := len(b) + 150
+		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		v, o := (*[136]byte)(b[len(b):end:end]), 0
-		if len(x.Topics) > 0 {
+		v, o := (*[150]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		if len(x.Names) > len(x.Topics) {
 			break
 		}
-		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-		o += 4
+		v[o+0] = 2 // one element
+		o += 1
 		{
-			s := []byte(x.Names[0])
-			if len(s) > 126 {
-				break
+			x := xx
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
 			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
+			binary.BigEndian.PutUint64(v[o+0:], uint64(x.ID.Hi))
+			binary.BigEndian.PutUint64(v[o+8:], uint64(x.ID.Lo))
+			v[o+16] = 0 // no tagged fields
+			o += 17
 		}
 		binary.BigEndian.PutUint32(v[o+0:], 30000) // TimeoutMs
-		o += 4
+		v[o+4] = 0                                 // no tagged fields
+		o += 5
 		b = b[:len(b)+o]
 		return b, nil
-	case 4, 5:
+	case version >= 4 && version <= 5:
 		b := dst
 		end := len(b) + 133
 		if x == nil || len(x.Names) != 1 || uint(end) > uint(cap(b)) {
@@ -6007,20 +6155,84 @@ func (x *Deleting) AppendTo(dst []byte, version int16) ([]byte, error) {
 		o += 5
 		b = b[:len(b)+o]
 		return b, nil
-	case 6:
+	case version >= 0 && version <= 3:
 		b := dst
-		end := len(b) + 150
-		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(b)) {
+		end := len(b) + 136
+		if x == nil || len(x.Names) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		v, o := (*[150]byte)(b[len(b):end:end]), 0
+		v, o := (*[136]byte)(b[len(b):end:end]), 0
+		if len(x.Topics) > 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+		o += 4
+		{
+			s := []byte(x.Names[0])
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 30000) // TimeoutMs
+		o += 4
+		b = b[:len(b)+o]
+		return b, nil
+	}
+	var b []byte // stays nil if a field can't be written
+	switch {
+	case version == 6:
+		b = append_Deleting_v6(dst, x)
+	case version >= 4 && version <= 5:
+		b = append_Deleting_v4(dst, x)
+	case version >= 0 && version <= 3:
+		b = append_Deleting_v0(dst, x)
+	}
+	if b == nil {
+		return append_Deleting_fallback(dst, x, version)
+	}
+	return b, nil
+}
+
+// AppendFrame is like fastcodec.AppendRequest with x as the body, but faster.
+// A local x stays on the stack.
+func (x *Deleting) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	version := h.Version
+	stored := 0 // the header is written only once, since its fields may lie in dst
+	switch {
+	case version == 6:
+		b := dst
+		end := len(b) + 291
+		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.DeleteTopics || kwTagged(h) || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[291]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		v[o+4] = 0  // the API key
+		v[o+5] = 20 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
+		o += 12
+		id := h.ClientID
+		if len(id) > 126 {
+			break
+		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
+		v[o+0] = 0 // no tagged fields in the header
+		o += 1
+		stored = o
 		if len(x.Names) > len(x.Topics) {
 			break
 		}
 		v[o+0] = 2 // one element
 		o += 1
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
 			{
 				s := x.Name
@@ -6040,90 +6252,28 @@ func (x *Deleting) AppendTo(dst []byte, version int16) ([]byte, error) {
 		binary.BigEndian.PutUint32(v[o+0:], 30000) // TimeoutMs
 		v[o+4] = 0                                 // no tagged fields
 		o += 5
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
 		return b, nil
-	}
-	var b []byte // stays nil if a field can't be written
-	switch version {
-	case 0, 1, 2, 3:
-		b = append_Deleting_v0(dst, x)
-	case 4, 5:
-		b = append_Deleting_v4(dst, x)
-	case 6:
-		b = append_Deleting_v6(dst, x)
-	}
-	if b == nil {
-		return append_Deleting_fallback(dst, x, version)
-	}
-	return b, nil
-}
-
-// AppendFrame is like fastcodec.AppendRequest with x as the body, but faster.
-// A local x stays on the stack.
-func (x *Deleting) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
-	stored := 0 // the header is written only once, since its fields may lie in dst
-	switch h.Version {
-	case 0, 1, 2, 3:
-		b := dst
-		end := len(b) + 276
-		if x == nil || len(x.Names) != 1 || h.Key != fastcodec.DeleteTopics || kwTagged(h) || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[276]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 20<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
-		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		stored = o
-		if len(x.Topics) > 0 {
-			break
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-		o += 4
-		{
-			s := []byte(x.Names[0])
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 30000) // TimeoutMs
-		o += 4
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 4, 5:
+	case version >= 4 && version <= 5:
 		b := dst
 		end := len(b) + 274
 		if x == nil || len(x.Names) != 1 || h.Key != fastcodec.DeleteTopics || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
 		v, o := (*[274]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 20<<16|uint32(h.Version))
+		v[o+4] = 0  // the API key
+		v[o+5] = 20 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
 		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
+		id := h.ClientID
+		if len(id) > 126 {
+			break
 		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
 		v[o+0] = 0 // no tagged fields in the header
 		o += 1
 		stored = o
@@ -6145,60 +6295,48 @@ func (x *Deleting) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 		binary.BigEndian.PutUint32(v[o+0:], 30000) // TimeoutMs
 		v[o+4] = 0                                 // no tagged fields
 		o += 5
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
-	case 6:
+	case version >= 0 && version <= 3:
 		b := dst
-		end := len(b) + 291
-		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.DeleteTopics || kwTagged(h) || uint(end) > uint(cap(b)) {
+		end := len(b) + 276
+		if x == nil || len(x.Names) != 1 || h.Key != fastcodec.DeleteTopics || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		v, o := (*[291]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 20<<16|uint32(h.Version))
+		v, o := (*[276]byte)(b[len(b):end:end]), 0
+		v[o+4] = 0  // the API key
+		v[o+5] = 20 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
 		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
+		id := h.ClientID
+		if len(id) > 126 {
+			break
+		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
+		stored = o
+		if len(x.Topics) > 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+		o += 4
 		{
-			s := h.ClientID
+			s := []byte(x.Names[0])
 			if len(s) > 126 {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
 			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
+			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		v[o+0] = 0 // no tagged fields in the header
-		o += 1
-		stored = o
-		if len(x.Names) > len(x.Topics) {
-			break
-		}
-		v[o+0] = 2 // one element
-		o += 1
-		{
-			x := &x.Topics[0]
-			_ = x
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			binary.BigEndian.PutUint64(v[o+0:], uint64(x.ID.Hi))
-			binary.BigEndian.PutUint64(v[o+8:], uint64(x.ID.Lo))
-			v[o+16] = 0 // no tagged fields
-			o += 17
-		}
 		binary.BigEndian.PutUint32(v[o+0:], 30000) // TimeoutMs
-		v[o+4] = 0                                 // no tagged fields
-		o += 5
+		o += 4
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
 	head := dst[:len(dst)+stored]
@@ -6212,18 +6350,18 @@ func (x *Deleting) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 		}
 	}
 	var b []byte // stays nil if a field can't be written
-	switch h.Version {
-	case 0, 1, 2, 3:
-		b = append_Deleting_v0(head, x)
-	case 4, 5:
-		b = append_Deleting_v4(head, x)
-	case 6:
+	switch {
+	case version == 6:
 		b = append_Deleting_v6(head, x)
+	case version >= 4 && version <= 5:
+		b = append_Deleting_v4(head, x)
+	case version >= 0 && version <= 3:
+		b = append_Deleting_v0(head, x)
 	}
 	if kwPutSize(b, len(dst)) {
 		return b, nil
 	}
-	b, err := x.AppendTo(head, h.Version)
+	b, err := x.AppendTo(head, version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -6523,14 +6661,215 @@ func (*Asking) MessageName() string { return "MetadataRequest" }
 // it returns dst as it was, and an error that names the field. No slice in x may lie in the
 // spare capacity of dst.
 func (x *Asking) AppendTo(dst []byte, version int16) ([]byte, error) {
-	switch version {
-	case 0:
+	switch {
+	case version >= 11 && version <= 13:
+		b := dst
+		end := len(b) + 148
+		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[148]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		v[o+0] = 2 // one element
+		o += 1
+		{
+			x := xx
+			_ = x
+			binary.BigEndian.PutUint64(v[o+0:], uint64(x.ID.Hi))
+			binary.BigEndian.PutUint64(v[o+8:], uint64(x.ID.Lo))
+			o += 16
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 0 // no tagged fields
+		v[o+1] = 0 // AllowAutoTopicCreation
+		v[o+2] = 0 // IncludeTopicAuthorizedOperations
+		v[o+3] = 0 // no tagged fields
+		o += 4
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 10:
+		b := dst
+		end := len(b) + 149
+		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[149]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		v[o+0] = 2 // one element
+		o += 1
+		{
+			x := xx
+			_ = x
+			binary.BigEndian.PutUint64(v[o+0:], uint64(x.ID.Hi))
+			binary.BigEndian.PutUint64(v[o+8:], uint64(x.ID.Lo))
+			o += 16
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 0 // no tagged fields
+		v[o+1] = 0 // AllowAutoTopicCreation
+		v[o+2] = 0 // IncludeClusterAuthorizedOperations
+		v[o+3] = 0 // IncludeTopicAuthorizedOperations
+		v[o+4] = 0 // no tagged fields
+		o += 5
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 9:
+		b := dst
+		end := len(b) + 133
+		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[133]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		v[o+0] = 2 // one element
+		o += 1
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 0 // no tagged fields
+		v[o+1] = 0 // AllowAutoTopicCreation
+		v[o+2] = 0 // IncludeClusterAuthorizedOperations
+		v[o+3] = 0 // IncludeTopicAuthorizedOperations
+		v[o+4] = 0 // no tagged fields
+		o += 5
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 8:
+		b := dst
+		end := len(b) + 135
+		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[135]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+		o += 4
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 0 // AllowAutoTopicCreation
+		v[o+1] = 0 // IncludeClusterAuthorizedOperations
+		v[o+2] = 0 // IncludeTopicAuthorizedOperations
+		o += 3
+		b = b[:len(b)+o]
+		return b, nil
+	case version >= 4 && version <= 7:
+		b := dst
+		end := len(b) + 133
+		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[133]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+		o += 4
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 0 // AllowAutoTopicCreation
+		o += 1
+		b = b[:len(b)+o]
+		return b, nil
+	case version >= 1 && version <= 3:
 		b := dst
 		end := len(b) + 132
 		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
 		v, o := (*[132]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		if len(x.Topics) > 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+		o += 4
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 0:
+		b := dst
+		end := len(b) + 132
+		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[132]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
 		if len(x.Topics) > 0 {
 			break
 		}
@@ -6540,7 +6879,7 @@ func (x *Asking) AppendTo(dst []byte, version int16) ([]byte, error) {
 		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
 			if !(len(x.Name) > 0) && !x.ID.IsZero() {
 				break
@@ -6556,222 +6895,25 @@ func (x *Asking) AppendTo(dst []byte, version int16) ([]byte, error) {
 				o += len(s)
 			}
 		}
-		b = b[:len(b)+o]
-		return b, nil
-	case 1, 2, 3:
-		b := dst
-		end := len(b) + 132
-		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[132]byte)(b[len(b):end:end]), 0
-		if len(x.Topics) > 0 {
-			break
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-		o += 4
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && !x.ID.IsZero() {
-				break
-			}
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-		}
-		b = b[:len(b)+o]
-		return b, nil
-	case 4, 5, 6, 7:
-		b := dst
-		end := len(b) + 133
-		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[133]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-		o += 4
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && !x.ID.IsZero() {
-				break
-			}
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-		}
-		v[o+0] = 0 // AllowAutoTopicCreation
-		o += 1
-		b = b[:len(b)+o]
-		return b, nil
-	case 8:
-		b := dst
-		end := len(b) + 135
-		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[135]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-		o += 4
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && !x.ID.IsZero() {
-				break
-			}
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-		}
-		v[o+0] = 0 // AllowAutoTopicCreation
-		v[o+1] = 0 // IncludeClusterAuthorizedOperations
-		v[o+2] = 0 // IncludeTopicAuthorizedOperations
-		o += 3
-		b = b[:len(b)+o]
-		return b, nil
-	case 9:
-		b := dst
-		end := len(b) + 133
-		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[133]byte)(b[len(b):end:end]), 0
-		v[o+0] = 2 // one element
-		o += 1
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && !x.ID.IsZero() {
-				break
-			}
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
-		}
-		v[o+0] = 0 // AllowAutoTopicCreation
-		v[o+1] = 0 // IncludeClusterAuthorizedOperations
-		v[o+2] = 0 // IncludeTopicAuthorizedOperations
-		v[o+3] = 0 // no tagged fields
-		o += 4
-		b = b[:len(b)+o]
-		return b, nil
-	case 10:
-		b := dst
-		end := len(b) + 149
-		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[149]byte)(b[len(b):end:end]), 0
-		v[o+0] = 2 // one element
-		o += 1
-		{
-			x := &x.Topics[0]
-			_ = x
-			binary.BigEndian.PutUint64(v[o+0:], uint64(x.ID.Hi))
-			binary.BigEndian.PutUint64(v[o+8:], uint64(x.ID.Lo))
-			o += 16
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
-		}
-		v[o+0] = 0 // AllowAutoTopicCreation
-		v[o+1] = 0 // IncludeClusterAuthorizedOperations
-		v[o+2] = 0 // IncludeTopicAuthorizedOperations
-		v[o+3] = 0 // no tagged fields
-		o += 4
-		b = b[:len(b)+o]
-		return b, nil
-	case 11, 12, 13:
-		b := dst
-		end := len(b) + 148
-		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[148]byte)(b[len(b):end:end]), 0
-		v[o+0] = 2 // one element
-		o += 1
-		{
-			x := &x.Topics[0]
-			_ = x
-			binary.BigEndian.PutUint64(v[o+0:], uint64(x.ID.Hi))
-			binary.BigEndian.PutUint64(v[o+8:], uint64(x.ID.Lo))
-			o += 16
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
-		}
-		v[o+0] = 0 // AllowAutoTopicCreation
-		v[o+1] = 0 // IncludeTopicAuthorizedOperations
-		v[o+2] = 0 // no tagged fields
-		o += 3
 		b = b[:len(b)+o]
 		return b, nil
 	}
 	var b []byte // stays nil if a field can't be written
-	switch version {
-	case 0:
-		b = append_Asking_v0(dst, x)
-	case 1, 2, 3:
-		b = append_Asking_v1(dst, x)
-	case 4, 5, 6, 7:
-		b = append_Asking_v4(dst, x)
-	case 8:
-		b = append_Asking_v8(dst, x)
-	case 9:
-		b = append_Asking_v9(dst, x)
-	case 10:
-		b = append_Asking_v10(dst, x)
-	case 11, 12, 13:
+	switch {
+	case version >= 11 && version <= 13:
 		b = append_Asking_v11(dst, x)
+	case version == 10:
+		b = append_Asking_v10(dst, x)
+	case version == 9:
+		b = append_Asking_v9(dst, x)
+	case version == 8:
+		b = append_Asking_v8(dst, x)
+	case version >= 4 && version <= 7:
+		b = append_Asking_v4(dst, x)
+	case version >= 1 && version <= 3:
+		b = append_Asking_v1(dst, x)
+	case version == 0:
+		b = append_Asking_v0(dst, x)
 	}
 	if b == nil {
 		return append_Asking_fallback(dst, x, version)
@@ -6782,28 +6924,319 @@ func (x *Asking) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendRequest with x as the body, but faster.
 // A local x stays on the stack.
 func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	version := h.Version
 	stored := 0 // the header is written only once, since its fields may lie in dst
-	switch h.Version {
-	case 0:
+	switch {
+	case version >= 11 && version <= 13:
+		b := dst
+		end := len(b) + 289
+		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[289]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		v[o+4] = 0 // the API key
+		v[o+5] = 3 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
+		o += 12
+		id := h.ClientID
+		if len(id) > 126 {
+			break
+		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
+		v[o+0] = 0 // no tagged fields in the header
+		o += 1
+		stored = o
+		v[o+0] = 2 // one element
+		o += 1
+		{
+			x := xx
+			_ = x
+			binary.BigEndian.PutUint64(v[o+0:], uint64(x.ID.Hi))
+			binary.BigEndian.PutUint64(v[o+8:], uint64(x.ID.Lo))
+			o += 16
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 0 // no tagged fields
+		v[o+1] = 0 // AllowAutoTopicCreation
+		v[o+2] = 0 // IncludeTopicAuthorizedOperations
+		v[o+3] = 0 // no tagged fields
+		o += 4
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 10:
+		b := dst
+		end := len(b) + 290
+		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[290]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		v[o+4] = 0 // the API key
+		v[o+5] = 3 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
+		o += 12
+		id := h.ClientID
+		if len(id) > 126 {
+			break
+		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
+		v[o+0] = 0 // no tagged fields in the header
+		o += 1
+		stored = o
+		v[o+0] = 2 // one element
+		o += 1
+		{
+			x := xx
+			_ = x
+			binary.BigEndian.PutUint64(v[o+0:], uint64(x.ID.Hi))
+			binary.BigEndian.PutUint64(v[o+8:], uint64(x.ID.Lo))
+			o += 16
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 0 // no tagged fields
+		v[o+1] = 0 // AllowAutoTopicCreation
+		v[o+2] = 0 // IncludeClusterAuthorizedOperations
+		v[o+3] = 0 // IncludeTopicAuthorizedOperations
+		v[o+4] = 0 // no tagged fields
+		o += 5
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 9:
+		b := dst
+		end := len(b) + 274
+		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[274]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		v[o+4] = 0 // the API key
+		v[o+5] = 3 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
+		o += 12
+		id := h.ClientID
+		if len(id) > 126 {
+			break
+		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
+		v[o+0] = 0 // no tagged fields in the header
+		o += 1
+		stored = o
+		v[o+0] = 2 // one element
+		o += 1
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 0 // no tagged fields
+		v[o+1] = 0 // AllowAutoTopicCreation
+		v[o+2] = 0 // IncludeClusterAuthorizedOperations
+		v[o+3] = 0 // IncludeTopicAuthorizedOperations
+		v[o+4] = 0 // no tagged fields
+		o += 5
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 8:
+		b := dst
+		end := len(b) + 275
+		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[275]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		v[o+4] = 0 // the API key
+		v[o+5] = 3 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
+		o += 12
+		id := h.ClientID
+		if len(id) > 126 {
+			break
+		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+		o += 4
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 0 // AllowAutoTopicCreation
+		v[o+1] = 0 // IncludeClusterAuthorizedOperations
+		v[o+2] = 0 // IncludeTopicAuthorizedOperations
+		o += 3
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
+		return b, nil
+	case version >= 4 && version <= 7:
+		b := dst
+		end := len(b) + 273
+		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[273]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		v[o+4] = 0 // the API key
+		v[o+5] = 3 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
+		o += 12
+		id := h.ClientID
+		if len(id) > 126 {
+			break
+		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+		o += 4
+		{
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 0 // AllowAutoTopicCreation
+		o += 1
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
+		return b, nil
+	case version >= 1 && version <= 3:
 		b := dst
 		end := len(b) + 272
 		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
 		v, o := (*[272]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 3<<16|uint32(h.Version))
+		xx := &x.Topics[0]
+		v[o+4] = 0 // the API key
+		v[o+5] = 3 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
 		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
+		id := h.ClientID
+		if len(id) > 126 {
+			break
+		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
+		stored = o
+		if len(x.Topics) > 0 {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+		o += 4
 		{
-			s := h.ClientID
-			if len(s) > 126 {
+			x := xx
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
 		}
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 0:
+		b := dst
+		end := len(b) + 272
+		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[272]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		v[o+4] = 0 // the API key
+		v[o+5] = 3 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
+		o += 12
+		id := h.ClientID
+		if len(id) > 126 {
+			break
+		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
 		stored = o
 		if len(x.Topics) > 0 {
 			break
@@ -6814,7 +7247,7 @@ func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
 			if !(len(x.Name) > 0) && !x.ID.IsZero() {
 				break
@@ -6830,301 +7263,8 @@ func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 				o += len(s)
 			}
 		}
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 1, 2, 3:
-		b := dst
-		end := len(b) + 272
-		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[272]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 3<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
-		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		stored = o
-		if len(x.Topics) > 0 {
-			break
-		}
-		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-		o += 4
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && !x.ID.IsZero() {
-				break
-			}
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-		}
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 4, 5, 6, 7:
-		b := dst
-		end := len(b) + 273
-		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[273]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 3<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
-		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		stored = o
-		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-		o += 4
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && !x.ID.IsZero() {
-				break
-			}
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-		}
-		v[o+0] = 0 // AllowAutoTopicCreation
-		o += 1
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 8:
-		b := dst
-		end := len(b) + 275
-		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[275]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 3<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
-		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		stored = o
-		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-		o += 4
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && !x.ID.IsZero() {
-				break
-			}
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-		}
-		v[o+0] = 0 // AllowAutoTopicCreation
-		v[o+1] = 0 // IncludeClusterAuthorizedOperations
-		v[o+2] = 0 // IncludeTopicAuthorizedOperations
-		o += 3
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 9:
-		b := dst
-		end := len(b) + 274
-		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[274]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 3<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
-		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		v[o+0] = 0 // no tagged fields in the header
-		o += 1
-		stored = o
-		v[o+0] = 2 // one element
-		o += 1
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(len(x.Name) > 0) && !x.ID.IsZero() {
-				break
-			}
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
-		}
-		v[o+0] = 0 // AllowAutoTopicCreation
-		v[o+1] = 0 // IncludeClusterAuthorizedOperations
-		v[o+2] = 0 // IncludeTopicAuthorizedOperations
-		v[o+3] = 0 // no tagged fields
-		o += 4
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 10:
-		b := dst
-		end := len(b) + 290
-		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[290]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 3<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
-		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		v[o+0] = 0 // no tagged fields in the header
-		o += 1
-		stored = o
-		v[o+0] = 2 // one element
-		o += 1
-		{
-			x := &x.Topics[0]
-			_ = x
-			binary.BigEndian.PutUint64(v[o+0:], uint64(x.ID.Hi))
-			binary.BigEndian.PutUint64(v[o+8:], uint64(x.ID.Lo))
-			o += 16
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
-		}
-		v[o+0] = 0 // AllowAutoTopicCreation
-		v[o+1] = 0 // IncludeClusterAuthorizedOperations
-		v[o+2] = 0 // IncludeTopicAuthorizedOperations
-		v[o+3] = 0 // no tagged fields
-		o += 4
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 11, 12, 13:
-		b := dst
-		end := len(b) + 289
-		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[289]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 3<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
-		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		v[o+0] = 0 // no tagged fields in the header
-		o += 1
-		stored = o
-		v[o+0] = 2 // one element
-		o += 1
-		{
-			x := &x.Topics[0]
-			_ = x
-			binary.BigEndian.PutUint64(v[o+0:], uint64(x.ID.Hi))
-			binary.BigEndian.PutUint64(v[o+8:], uint64(x.ID.Lo))
-			o += 16
-			{
-				s := x.Name
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-			v[o+0] = 0 // no tagged fields
-			o += 1
-		}
-		v[o+0] = 0 // AllowAutoTopicCreation
-		v[o+1] = 0 // IncludeTopicAuthorizedOperations
-		v[o+2] = 0 // no tagged fields
-		o += 3
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
 	head := dst[:len(dst)+stored]
@@ -7138,26 +7278,26 @@ func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		}
 	}
 	var b []byte // stays nil if a field can't be written
-	switch h.Version {
-	case 0:
-		b = append_Asking_v0(head, x)
-	case 1, 2, 3:
-		b = append_Asking_v1(head, x)
-	case 4, 5, 6, 7:
-		b = append_Asking_v4(head, x)
-	case 8:
-		b = append_Asking_v8(head, x)
-	case 9:
-		b = append_Asking_v9(head, x)
-	case 10:
-		b = append_Asking_v10(head, x)
-	case 11, 12, 13:
+	switch {
+	case version >= 11 && version <= 13:
 		b = append_Asking_v11(head, x)
+	case version == 10:
+		b = append_Asking_v10(head, x)
+	case version == 9:
+		b = append_Asking_v9(head, x)
+	case version == 8:
+		b = append_Asking_v8(head, x)
+	case version >= 4 && version <= 7:
+		b = append_Asking_v4(head, x)
+	case version >= 1 && version <= 3:
+		b = append_Asking_v1(head, x)
+	case version == 0:
+		b = append_Asking_v0(head, x)
 	}
 	if kwPutSize(b, len(dst)) {
 		return b, nil
 	}
-	b, err := x.AppendTo(head, h.Version)
+	b, err := x.AppendTo(head, version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -7408,23 +7548,100 @@ func (*Producing) MessageName() string { return "ProduceRequest" }
 // it returns dst as it was, and an error that names the field. No slice in x may lie in the
 // spare capacity of dst.
 func (x *Producing) AppendTo(dst []byte, version int16) ([]byte, error) {
-	switch version {
-	case 0, 1, 2:
+	switch {
+	case version == 13:
 		b := dst
-		end := len(b) + 150
+		end := len(b) + 158
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		v, o := (*[150]byte)(b[len(b):end:end]), 0
-		if x.Transaction != nil {
-			break
+		v, o := (*[158]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		var w []byte
+		if x.Transaction == nil {
+			v[o+0] = 0 // TransactionalID is null
+			o += 1
+		} else {
+			{
+				s := x.Transaction
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
 		}
 		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Acks))
 		binary.BigEndian.PutUint32(v[o+2:], uint32(x.Timeout))
-		binary.BigEndian.PutUint32(v[o+6:], 1) // one element
-		o += 10
+		v[o+6] = 2 // one element
+		o += 7
 		{
-			x := &x.Topics[0]
+			x := xx
+			_ = x
+			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
+				break
+			}
+			*(*[16]byte)(v[o+0:]) = x.ID
+			v[o+16] = 2 // one element
+			o += 17
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				o += 4
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					if s == nil {
+						break
+					}
+					o += kwPutLength((*[2]byte)(v[o:]), len(s))
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+			}
+		}
+		b, w = kwExtend(b, 3)
+		w[0] = 0 // no tagged fields
+		w[1] = 0 // no tagged fields
+		w[2] = 0 // no tagged fields
+		return b, nil
+	case version >= 9 && version <= 12:
+		b := dst
+		end := len(b) + 269
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[269]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		var w []byte
+		if x.Transaction == nil {
+			v[o+0] = 0 // TransactionalID is null
+			o += 1
+		} else {
+			{
+				s := x.Transaction
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+2:], uint32(x.Timeout))
+		v[o+6] = 2 // one element
+		o += 7
+		{
+			x := xx
 			_ = x
 			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
 				break
@@ -7434,38 +7651,46 @@ func (x *Producing) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
+				v[o+0] = byte(len(s) + 1)
+				o += 1
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
+			v[o+0] = 2 // one element
+			o += 1
 			{
-				x := &x.Partitions[0]
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				o += 4
-				if len(x.Records) > 16382 {
-					break
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					if s == nil {
+						break
+					}
+					o += kwPutLength((*[2]byte)(v[o:]), len(s))
+					b = b[:len(b)+o]
+					b = append(b, s...)
 				}
-				if x.Records == nil {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
-				o += 4
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
 			}
 		}
+		b, w = kwExtend(b, 3)
+		w[0] = 0 // no tagged fields
+		w[1] = 0 // no tagged fields
+		w[2] = 0 // no tagged fields
 		return b, nil
-	case 3, 4, 5, 6, 7, 8:
+	case version >= 3 && version <= 8:
 		b := dst
 		end := len(b) + 280
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
 		v, o := (*[280]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
 		if x.Transaction == nil {
 			binary.BigEndian.PutUint16(v[o+0:], 0xffff) // TransactionalID is null
 			o += 2
@@ -7486,7 +7711,7 @@ func (x *Producing) AppendTo(dst []byte, version int16) ([]byte, error) {
 		binary.BigEndian.PutUint32(v[o+6:], 1) // one element
 		o += 10
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
 			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
 				break
@@ -7504,51 +7729,44 @@ func (x *Producing) AppendTo(dst []byte, version int16) ([]byte, error) {
 			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
-				x := &x.Partitions[0]
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				o += 4
-				if len(x.Records) > 16382 {
-					break
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					if s == nil {
+						break
+					}
+					binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+					o += 4
+					b = b[:len(b)+o]
+					b = append(b, s...)
 				}
-				if x.Records == nil {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
-				o += 4
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
 			}
 		}
 		return b, nil
-	case 9, 10, 11, 12:
+	case version >= 0 && version <= 2:
 		b := dst
-		end := len(b) + 269
+		end := len(b) + 150
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
-		v, o := (*[269]byte)(b[len(b):end:end]), 0
-		if x.Transaction == nil {
-			v[o+0] = 0 // TransactionalID is null
-			o += 1
-		} else {
-			{
-				s := x.Transaction
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
+		v, o := (*[150]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		if x.Transaction != nil {
+			break
 		}
 		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Acks))
 		binary.BigEndian.PutUint32(v[o+2:], uint32(x.Timeout))
-		v[o+6] = 2 // one element
-		o += 7
+		binary.BigEndian.PutUint32(v[o+6:], 1) // one element
+		o += 10
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
 			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
 				break
@@ -7558,99 +7776,45 @@ func (x *Producing) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if len(s) > 126 {
 					break
 				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			v[o+0] = 2 // one element
-			o += 1
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
 			{
-				x := &x.Partitions[0]
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				o += 4
-				if len(x.Records) > 16382 {
-					break
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					if s == nil {
+						break
+					}
+					binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+					o += 4
+					b = b[:len(b)+o]
+					b = append(b, s...)
 				}
-				if x.Records == nil {
-					break
-				}
-				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-				b = append(b, 0) // no tagged fields
-			}
-			b = append(b, 0) // no tagged fields
-		}
-		b = append(b, 0) // no tagged fields
-		return b, nil
-	case 13:
-		b := dst
-		end := len(b) + 158
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[158]byte)(b[len(b):end:end]), 0
-		if x.Transaction == nil {
-			v[o+0] = 0 // TransactionalID is null
-			o += 1
-		} else {
-			{
-				s := x.Transaction
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
 			}
 		}
-		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Acks))
-		binary.BigEndian.PutUint32(v[o+2:], uint32(x.Timeout))
-		v[o+6] = 2 // one element
-		o += 7
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
-				break
-			}
-			*(*[16]byte)(v[o+0:]) = x.ID
-			v[o+16] = 2 // one element
-			o += 17
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				o += 4
-				if len(x.Records) > 16382 {
-					break
-				}
-				if x.Records == nil {
-					break
-				}
-				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-				b = append(b, 0) // no tagged fields
-			}
-			b = append(b, 0) // no tagged fields
-		}
-		b = append(b, 0) // no tagged fields
 		return b, nil
 	}
 	var b []byte // stays nil if a field can't be written
-	switch version {
-	case 0, 1, 2:
-		b = append_Producing_v0(dst, x)
-	case 3, 4, 5, 6, 7, 8:
-		b = append_Producing_v3(dst, x)
-	case 9, 10, 11, 12:
-		b = append_Producing_v9(dst, x)
-	case 13:
+	switch {
+	case version == 13:
 		b = append_Producing_v13(dst, x)
+	case version >= 9 && version <= 12:
+		b = append_Producing_v9(dst, x)
+	case version >= 3 && version <= 8:
+		b = append_Producing_v3(dst, x)
+	case version >= 0 && version <= 2:
+		b = append_Producing_v0(dst, x)
 	}
 	if b == nil {
 		return append_Producing_fallback(dst, x, version)
@@ -7661,38 +7825,133 @@ func (x *Producing) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendRequest with x as the body, but faster.
 // A local x stays on the stack.
 func (x *Producing) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	version := h.Version
 	stored := 0 // the header is written only once, since its fields may lie in dst
-	switch h.Version {
-	case 0, 1, 2:
+	switch {
+	case version == 13:
 		b := dst
-		end := len(b) + 290
+		end := len(b) + 299
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		v, o := (*[290]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 0<<16|uint32(h.Version))
+		v, o := (*[299]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		var w []byte
+		v[o+4] = 0 // the API key
+		v[o+5] = 0 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
 		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		stored = o
-		if x.Transaction != nil {
+		id := h.ClientID
+		if len(id) > 126 {
 			break
+		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
+		v[o+0] = 0 // no tagged fields in the header
+		o += 1
+		stored = o
+		if x.Transaction == nil {
+			v[o+0] = 0 // TransactionalID is null
+			o += 1
+		} else {
+			{
+				s := x.Transaction
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
 		}
 		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Acks))
 		binary.BigEndian.PutUint32(v[o+2:], uint32(x.Timeout))
-		binary.BigEndian.PutUint32(v[o+6:], 1) // one element
-		o += 10
+		v[o+6] = 2 // one element
+		o += 7
 		{
-			x := &x.Topics[0]
+			x := xx
+			_ = x
+			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
+				break
+			}
+			*(*[16]byte)(v[o+0:]) = x.ID
+			v[o+16] = 2 // one element
+			o += 17
+			{
+				x := xxx
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+				o += 4
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					if s == nil {
+						break
+					}
+					o += kwPutLength((*[2]byte)(v[o:]), len(s))
+					b = b[:len(b)+o]
+					b = append(b, s...)
+				}
+			}
+		}
+		b, w = kwExtend(b, 3)
+		w[0] = 0 // no tagged fields
+		w[1] = 0 // no tagged fields
+		w[2] = 0 // no tagged fields
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case version >= 9 && version <= 12:
+		b := dst
+		end := len(b) + 410
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[410]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		var w []byte
+		v[o+4] = 0 // the API key
+		v[o+5] = 0 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
+		o += 12
+		id := h.ClientID
+		if len(id) > 126 {
+			break
+		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
+		v[o+0] = 0 // no tagged fields in the header
+		o += 1
+		stored = o
+		if x.Transaction == nil {
+			v[o+0] = 0 // TransactionalID is null
+			o += 1
+		} else {
+			{
+				s := x.Transaction
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+2:], uint32(x.Timeout))
+		v[o+6] = 2 // one element
+		o += 7
+		{
+			x := xx
 			_ = x
 			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
 				break
@@ -7702,52 +7961,59 @@ func (x *Producing) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]b
 				if len(s) > 126 {
 					break
 				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
+				v[o+0] = byte(len(s) + 1)
+				o += 1
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
-			o += 4
+			v[o+0] = 2 // one element
+			o += 1
 			{
-				x := &x.Partitions[0]
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				o += 4
-				if len(x.Records) > 16382 {
-					break
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					if s == nil {
+						break
+					}
+					o += kwPutLength((*[2]byte)(v[o:]), len(s))
+					b = b[:len(b)+o]
+					b = append(b, s...)
 				}
-				if x.Records == nil {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
-				o += 4
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
 			}
 		}
+		b, w = kwExtend(b, 3)
+		w[0] = 0 // no tagged fields
+		w[1] = 0 // no tagged fields
+		w[2] = 0 // no tagged fields
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
-	case 3, 4, 5, 6, 7, 8:
+	case version >= 3 && version <= 8:
 		b := dst
 		end := len(b) + 420
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
 		v, o := (*[420]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 0<<16|uint32(h.Version))
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		v[o+4] = 0 // the API key
+		v[o+5] = 0 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
 		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
+		id := h.ClientID
+		if len(id) > 126 {
+			break
 		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
 		stored = o
 		if x.Transaction == nil {
 			binary.BigEndian.PutUint16(v[o+0:], 0xffff) // TransactionalID is null
@@ -7769,7 +8035,7 @@ func (x *Producing) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]b
 		binary.BigEndian.PutUint32(v[o+6:], 1) // one element
 		o += 10
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
 			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
 				break
@@ -7787,68 +8053,58 @@ func (x *Producing) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]b
 			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 			o += 4
 			{
-				x := &x.Partitions[0]
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				o += 4
-				if len(x.Records) > 16382 {
-					break
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					if s == nil {
+						break
+					}
+					binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+					o += 4
+					b = b[:len(b)+o]
+					b = append(b, s...)
 				}
-				if x.Records == nil {
-					break
-				}
-				binary.BigEndian.PutUint32(v[o+0:], uint32(len(x.Records)))
-				o += 4
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
 			}
 		}
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
-	case 9, 10, 11, 12:
+	case version >= 0 && version <= 2:
 		b := dst
-		end := len(b) + 410
+		end := len(b) + 290
 		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
-		v, o := (*[410]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 0<<16|uint32(h.Version))
+		v, o := (*[290]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
+		xxx := &xx.Partitions[0]
+		v[o+4] = 0 // the API key
+		v[o+5] = 0 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
 		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
+		id := h.ClientID
+		if len(id) > 126 {
+			break
 		}
-		v[o+0] = 0 // no tagged fields in the header
-		o += 1
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
 		stored = o
-		if x.Transaction == nil {
-			v[o+0] = 0 // TransactionalID is null
-			o += 1
-		} else {
-			{
-				s := x.Transaction
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
+		if x.Transaction != nil {
+			break
 		}
 		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Acks))
 		binary.BigEndian.PutUint32(v[o+2:], uint32(x.Timeout))
-		v[o+6] = 2 // one element
-		o += 7
+		binary.BigEndian.PutUint32(v[o+6:], 1) // one element
+		o += 10
 		{
-			x := &x.Topics[0]
+			x := xx
 			_ = x
 			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
 				break
@@ -7858,104 +8114,33 @@ func (x *Producing) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]b
 				if len(s) > 126 {
 					break
 				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
 				kwPut((*[126]byte)(v[o:]), s)
 				o += len(s)
 			}
-			v[o+0] = 2 // one element
-			o += 1
+			binary.BigEndian.PutUint32(v[o+0:], 1) // one element
+			o += 4
 			{
-				x := &x.Partitions[0]
+				x := xxx
 				_ = x
 				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
 				o += 4
-				if len(x.Records) > 16382 {
-					break
+				{
+					s := x.Records
+					if len(s) > 16382 {
+						break
+					}
+					if s == nil {
+						break
+					}
+					binary.BigEndian.PutUint32(v[o+0:], uint32(len(s)))
+					o += 4
+					b = b[:len(b)+o]
+					b = append(b, s...)
 				}
-				if x.Records == nil {
-					break
-				}
-				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-				b = append(b, 0) // no tagged fields
-			}
-			b = append(b, 0) // no tagged fields
-		}
-		b = append(b, 0) // no tagged fields
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 13:
-		b := dst
-		end := len(b) + 299
-		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[299]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 0<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
-		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		v[o+0] = 0 // no tagged fields in the header
-		o += 1
-		stored = o
-		if x.Transaction == nil {
-			v[o+0] = 0 // TransactionalID is null
-			o += 1
-		} else {
-			{
-				s := x.Transaction
-				if len(s) > 126 {
-					break
-				}
-				v[o+0] = byte(len(s) + 1)
-				o += 1
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
 			}
 		}
-		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Acks))
-		binary.BigEndian.PutUint32(v[o+2:], uint32(x.Timeout))
-		v[o+6] = 2 // one element
-		o += 7
-		{
-			x := &x.Topics[0]
-			_ = x
-			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
-				break
-			}
-			*(*[16]byte)(v[o+0:]) = x.ID
-			v[o+16] = 2 // one element
-			o += 17
-			{
-				x := &x.Partitions[0]
-				_ = x
-				binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
-				o += 4
-				if len(x.Records) > 16382 {
-					break
-				}
-				if x.Records == nil {
-					break
-				}
-				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
-				b = b[:len(b)+o]
-				b = append(b, x.Records...)
-				b = append(b, 0) // no tagged fields
-			}
-			b = append(b, 0) // no tagged fields
-		}
-		b = append(b, 0) // no tagged fields
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
@@ -7970,20 +8155,20 @@ func (x *Producing) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]b
 		}
 	}
 	var b []byte // stays nil if a field can't be written
-	switch h.Version {
-	case 0, 1, 2:
-		b = append_Producing_v0(head, x)
-	case 3, 4, 5, 6, 7, 8:
-		b = append_Producing_v3(head, x)
-	case 9, 10, 11, 12:
-		b = append_Producing_v9(head, x)
-	case 13:
+	switch {
+	case version == 13:
 		b = append_Producing_v13(head, x)
+	case version >= 9 && version <= 12:
+		b = append_Producing_v9(head, x)
+	case version >= 3 && version <= 8:
+		b = append_Producing_v3(head, x)
+	case version >= 0 && version <= 2:
+		b = append_Producing_v0(head, x)
 	}
 	if kwPutSize(b, len(dst)) {
 		return b, nil
 	}
-	b, err := x.AppendTo(head, h.Version)
+	b, err := x.AppendTo(head, version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -8118,88 +8303,8 @@ func (*Beating) MessageName() string { return "HeartbeatRequest" }
 // it returns dst as it was, and an error that names the field. No slice in x may lie in the
 // spare capacity of dst.
 func (x *Beating) AppendTo(dst []byte, version int16) ([]byte, error) {
-	switch version {
-	case 0, 1, 2:
-		b := dst
-		end := len(b) + 260
-		if x == nil || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[260]byte)(b[len(b):end:end]), 0
-		if x.Instance != nil {
-			break
-		}
-		{
-			s := []byte(x.Group)
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		binary.BigEndian.PutUint32(v[o+0:], uint32(x.Generation))
-		o += 4
-		{
-			s := x.Member
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		b = b[:len(b)+o]
-		return b, nil
-	case 3:
-		b := dst
-		end := len(b) + 390
-		if x == nil || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[390]byte)(b[len(b):end:end]), 0
-		{
-			s := []byte(x.Group)
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		binary.BigEndian.PutUint32(v[o+0:], uint32(x.Generation))
-		o += 4
-		{
-			s := x.Member
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		if x.Instance == nil {
-			binary.BigEndian.PutUint16(v[o+0:], 0xffff) // GroupInstanceID is null
-			o += 2
-		} else {
-			{
-				s := []byte(*x.Instance)
-				if len(s) > 126 {
-					break
-				}
-				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-				o += 2
-				kwPut((*[126]byte)(v[o:]), s)
-				o += len(s)
-			}
-		}
-		b = b[:len(b)+o]
-		return b, nil
-	case 4:
+	switch {
+	case version == 4:
 		b := dst
 		end := len(b) + 387
 		if x == nil || uint(end) > uint(cap(b)) {
@@ -8247,97 +8352,13 @@ func (x *Beating) AppendTo(dst []byte, version int16) ([]byte, error) {
 		o += 1
 		b = b[:len(b)+o]
 		return b, nil
-	}
-	var b []byte // stays nil if a field can't be written
-	switch version {
-	case 0, 1, 2:
-		b = append_Beating_v0(dst, x)
-	case 3:
-		b = append_Beating_v3(dst, x)
-	case 4:
-		b = append_Beating_v4(dst, x)
-	}
-	if b == nil {
-		return append_Beating_fallback(dst, x, version)
-	}
-	return b, nil
-}
-
-// AppendFrame is like fastcodec.AppendRequest with x as the body, but faster.
-// A local x stays on the stack.
-func (x *Beating) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
-	stored := 0 // the header is written only once, since its fields may lie in dst
-	switch h.Version {
-	case 0, 1, 2:
+	case version == 3:
 		b := dst
-		end := len(b) + 400
-		if x == nil || h.Key != fastcodec.Heartbeat || kwTagged(h) || uint(end) > uint(cap(b)) {
+		end := len(b) + 390
+		if x == nil || uint(end) > uint(cap(b)) {
 			break
 		}
-		v, o := (*[400]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 12<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
-		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		stored = o
-		if x.Instance != nil {
-			break
-		}
-		{
-			s := []byte(x.Group)
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		binary.BigEndian.PutUint32(v[o+0:], uint32(x.Generation))
-		o += 4
-		{
-			s := x.Member
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
-		return b, nil
-	case 3:
-		b := dst
-		end := len(b) + 530
-		if x == nil || h.Key != fastcodec.Heartbeat || kwTagged(h) || uint(end) > uint(cap(b)) {
-			break
-		}
-		v, o := (*[530]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 12<<16|uint32(h.Version))
-		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
-		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
-		}
-		stored = o
+		v, o := (*[390]byte)(b[len(b):end:end]), 0
 		{
 			s := []byte(x.Group)
 			if len(s) > 126 {
@@ -8376,28 +8397,82 @@ func (x *Beating) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byt
 			}
 		}
 		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
-	case 4:
+	case version >= 0 && version <= 2:
+		b := dst
+		end := len(b) + 260
+		if x == nil || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[260]byte)(b[len(b):end:end]), 0
+		if x.Instance != nil {
+			break
+		}
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:], uint32(x.Generation))
+		o += 4
+		{
+			s := x.Member
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	}
+	var b []byte // stays nil if a field can't be written
+	switch {
+	case version == 4:
+		b = append_Beating_v4(dst, x)
+	case version == 3:
+		b = append_Beating_v3(dst, x)
+	case version >= 0 && version <= 2:
+		b = append_Beating_v0(dst, x)
+	}
+	if b == nil {
+		return append_Beating_fallback(dst, x, version)
+	}
+	return b, nil
+}
+
+// AppendFrame is like fastcodec.AppendRequest with x as the body, but faster.
+// A local x stays on the stack.
+func (x *Beating) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	version := h.Version
+	stored := 0 // the header is written only once, since its fields may lie in dst
+	switch {
+	case version == 4:
 		b := dst
 		end := len(b) + 528
 		if x == nil || h.Key != fastcodec.Heartbeat || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
 		v, o := (*[528]byte)(b[len(b):end:end]), 0
-		binary.BigEndian.PutUint32(v[o+4:], 12<<16|uint32(h.Version))
+		v[o+4] = 0  // the API key
+		v[o+5] = 12 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
 		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
 		o += 12
-		{
-			s := h.ClientID
-			if len(s) > 126 {
-				break
-			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)-kwBit(s == nil)))
-			o += 2
-			kwPutID((*[126]byte)(v[o:]), s)
-			o += len(s)
+		id := h.ClientID
+		if len(id) > 126 {
+			break
 		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
 		v[o+0] = 0 // no tagged fields in the header
 		o += 1
 		stored = o
@@ -8440,8 +8515,116 @@ func (x *Beating) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byt
 		}
 		v[o+0] = 0 // no tagged fields
 		o += 1
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
-		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case version == 3:
+		b := dst
+		end := len(b) + 530
+		if x == nil || h.Key != fastcodec.Heartbeat || kwTagged(h) || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[530]byte)(b[len(b):end:end]), 0
+		v[o+4] = 0  // the API key
+		v[o+5] = 12 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
+		o += 12
+		id := h.ClientID
+		if len(id) > 126 {
+			break
+		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
+		stored = o
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:], uint32(x.Generation))
+		o += 4
+		{
+			s := x.Member
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		if x.Instance == nil {
+			binary.BigEndian.PutUint16(v[o+0:], 0xffff) // GroupInstanceID is null
+			o += 2
+		} else {
+			{
+				s := []byte(*x.Instance)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
+		return b, nil
+	case version >= 0 && version <= 2:
+		b := dst
+		end := len(b) + 400
+		if x == nil || h.Key != fastcodec.Heartbeat || kwTagged(h) || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[400]byte)(b[len(b):end:end]), 0
+		v[o+4] = 0  // the API key
+		v[o+5] = 12 // the API key
+		v[o+6] = byte(version >> 8)
+		v[o+7] = byte(version)
+		binary.BigEndian.PutUint32(v[o+8:], uint32(h.CorrelationID))
+		o += 12
+		id := h.ClientID
+		if len(id) > 126 {
+			break
+		}
+		kwPutID((*[128]byte)(v[o:]), id)
+		o += 2 + len(id)
+		stored = o
+		if x.Instance != nil {
+			break
+		}
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:], uint32(x.Generation))
+		o += 4
+		{
+			s := x.Member
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[:], uint32(o-4))
+		b = b[:len(b)+o]
 		return b, nil
 	}
 	head := dst[:len(dst)+stored]
@@ -8455,18 +8638,18 @@ func (x *Beating) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byt
 		}
 	}
 	var b []byte // stays nil if a field can't be written
-	switch h.Version {
-	case 0, 1, 2:
-		b = append_Beating_v0(head, x)
-	case 3:
-		b = append_Beating_v3(head, x)
-	case 4:
+	switch {
+	case version == 4:
 		b = append_Beating_v4(head, x)
+	case version == 3:
+		b = append_Beating_v3(head, x)
+	case version >= 0 && version <= 2:
+		b = append_Beating_v0(head, x)
 	}
 	if kwPutSize(b, len(dst)) {
 		return b, nil
 	}
-	b, err := x.AppendTo(head, h.Version)
+	b, err := x.AppendTo(head, version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -8549,6 +8732,7 @@ func kwString(b, s []byte, compact bool) []byte {
 
 // kwPut copies s, which must fit, to d. It is for small messages, and takes all strings
 // whose compact length has one byte. In kwString, it would add a tenth to the instructions for a list.
+// At an offset that depends on n, two moves of 8 bytes take fewer instructions than one of 16.
 func kwPut(d *[126]byte, s []byte) {
 	kwInlineAgain(func() {
 		switch n := len(s); {
@@ -8562,9 +8746,11 @@ func kwPut(d *[126]byte, s []byte) {
 					*(*[16]byte)(d[n-64 : n]) = [16]byte(s[n-64:])
 					*(*[16]byte)(d[n-48 : n]) = [16]byte(s[n-48:])
 				}
-				*(*[16]byte)(d[n-32 : n]) = [16]byte(s[n-32:])
+				*(*[8]byte)(d[n-32 : n]) = [8]byte(s[n-32:])
+				*(*[8]byte)(d[n-24 : n]) = [8]byte(s[n-24:])
 			}
-			*(*[16]byte)(d[n-16 : n]) = [16]byte(s[n-16:])
+			*(*[8]byte)(d[n-16 : n]) = [8]byte(s[n-16:])
+			*(*[8]byte)(d[n-8 : n]) = [8]byte(s[n-8:])
 		case n > 8:
 			*(*[8]byte)(d[:]) = [8]byte(s)
 			*(*[8]byte)(d[n-8 : n]) = [8]byte(s[n-8:])
@@ -8577,29 +8763,31 @@ func kwPut(d *[126]byte, s []byte) {
 	})
 }
 
-// kwPutID is like kwPut for a client id, which may overlap d: a relay may write over the frame that it has read.
-func kwPutID(d *[126]byte, id []byte) {
+// kwPutID stores a client id after its length. The id may overlap w, since a relay may write over
+// the frame that it has read, so each case loads the end of the id before it moves the start.
+func kwPutID(w *[128]byte, id []byte) {
 	kwInlineAgain(func() {
-		order := binary.NativeEndian
+		w[0], w[1] = 0, byte(len(id))
 		switch n := len(id); {
 		case n > 32:
-			copy(d[:], id)
+			copy(w[2:], id)
 		case n >= 16:
-			w, x, y, z := order.Uint64(id), order.Uint64(id[8:16]), order.Uint64(id[n-16:n]), order.Uint64(id[n-8:n])
-			order.PutUint64(d[:], w)
-			order.PutUint64(d[8:], x)
-			order.PutUint64(d[n-16:], y)
-			order.PutUint64(d[n-8:], z)
+			y, z := [8]byte(id[n-16:]), [8]byte(id[n-8:])
+			*(*[16]byte)(w[2:]) = [16]byte(id)
+			*(*[8]byte)(w[2+n-16:]) = y
+			*(*[8]byte)(w[2+n-8:]) = z
 		case n >= 8:
-			first, last := order.Uint64(id), order.Uint64(id[n-8:])
-			order.PutUint64(d[:], first)
-			order.PutUint64(d[n-8:], last)
+			last := [8]byte(id[n-8:])
+			*(*[8]byte)(w[2:]) = [8]byte(id)
+			*(*[8]byte)(w[2+n-8:]) = last
 		case n >= 4:
-			first, last := order.Uint32(id), order.Uint32(id[n-4:])
-			order.PutUint32(d[:], first)
-			order.PutUint32(d[n-4:], last)
+			last := [4]byte(id[n-4:])
+			*(*[4]byte)(w[2:]) = [4]byte(id)
+			*(*[4]byte)(w[2+n-4:]) = last
 		case n > 0:
-			d[0], d[n/2], d[n-1] = id[0], id[n/2], id[n-1]
+			w[2], w[2+n/2], w[2+n-1] = id[0], id[n/2], id[n-1]
+		case id == nil:
+			w[0], w[1] = 0xff, 0xff
 		}
 	})
 }
@@ -8675,8 +8863,7 @@ func kwPutRequestHeader(b []byte, h *fastcodec.RequestHeaderData, key fastcodec.
 		binary.BigEndian.PutUint16(w[4:], uint16(key))
 		binary.BigEndian.PutUint16(w[6:], uint16(version))
 		binary.BigEndian.PutUint32(w[8:], uint32(h.CorrelationID))
-		binary.BigEndian.PutUint16(w[12:], uint16(len(id)-kwBit(id == nil)))
-		kwPutID((*[126]byte)(w[14:]), id)
+		kwPutID((*[128]byte)(w[12:]), id)
 		n := 14 + len(id)
 		if version >= tagged {
 			w[n] = 0
