@@ -89,3 +89,19 @@ func TestClientThatReadsMayFinishSending(t *testing.T) {
 		equal(t, "response", got, response(1, 0, 0))
 	})
 }
+
+// A consumer on the same connection reads, so it sees the end of the stream. A reset could destroy its records.
+func TestClientThatAlsoFetchesMayFinishSending(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := servePiped(t, Options{Handler: handle(fastcodec.Produce, func(r *Request) { r.Refuse(fastcodec.CodePolicyViolation, "") })})
+		fetched := responseFrame(t, 12, 1, fetchAnswer(1000, 1))
+		carry(t, p.client, p.broker, fetchRequest(t, 1), fetchRequest(t, 1))
+		p.broker.Write(fetched)
+		synctest.Wait()
+		if n := p.unnoticedWrites(wholeAcks0(2)); n < 50 {
+			t.Errorf("a write failed after %d others", n)
+		}
+		got, _ := io.ReadAll(p.client)
+		equal(t, "response", got, fetched)
+	})
+}
