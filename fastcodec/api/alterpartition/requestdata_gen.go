@@ -95,9 +95,12 @@ func (x *RequestData) topicFor(topic []byte, id fastcodec.UUID) *RequestTopicDat
 		return t
 	}
 	if mem != nil && mem.owner != x {
-		mem = x.detach()
+		mem = x.adopt(mem)
 	} else if mem != nil && mem.common.Copied {
 		mem.common.Shared = true
+		if mem.first != nil {
+			mem.first = encode.Hidden(x.Topics)
+		}
 	}
 	i := len(x.Topics) - 1
 	if i < 0 || !encode.Equal(x.Topics[i].Topic, topic) || x.Topics[i].TopicID != id {
@@ -185,11 +188,15 @@ func (x *RequestData) findTopic(mem *memoryRequest, parsed bool, topic []byte, i
 		if mem == nil {
 			mem = x.resetMemory()
 			mem.common.KeepArrays()
+			mem.first = &x.Topics[0]
 		} else if !parsed {
 			mem.topics.From(nil)
 		}
 		return mem.topics.Find(topic, id, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
-			return x.Topics[i].Topic, x.Topics[i].TopicID
+			if all := x.Topics[:cap(x.Topics)]; uint(i) < uint(len(all)) {
+				return all[i].Topic, all[i].TopicID
+			}
+			return nil, fastcodec.UUID{}
 		})
 	}
 	var keys encode.Keys
@@ -212,6 +219,19 @@ func (x *RequestData) findTopic(mem *memoryRequest, parsed bool, topic []byte, i
 		}
 	}
 	return len(all)
+}
+
+func (x *RequestData) adopt(mem *memoryRequest) *memoryRequest {
+	if mem.first == nil || mem.topics.Keys != 0 {
+		return x.detach()
+	}
+	all, n := x.Topics[:cap(x.Topics)], len(x.Topics)
+	if n == 0 || &all[0] != mem.first || n < len(all) && all[n].Partitions != nil {
+		x.mem = nil // there is nothing to inherit
+		return x.detach()
+	}
+	mem.owner = x
+	return mem
 }
 
 func (x *RequestData) grow(t *RequestTopicData) {
@@ -265,11 +285,14 @@ func (x *RequestData) dropWaste(mem *memoryRequest) {
 func (x *RequestData) addTopic() *RequestTopicData {
 	n := len(x.Topics)
 	if n == cap(x.Topics) {
-		var slab *encode.Slab[RequestTopicData]
 		if mem := encode.Hidden(x.mem); mem != nil && !mem.common.Copied {
-			slab = &mem.slabRequestTopic
+			x.Topics = encode.Grow(&mem.slabRequestTopic, x.Topics)
+		} else {
+			x.Topics = encode.Grow(nil, x.Topics)
+			if mem != nil && mem.first != nil {
+				mem.first = &x.Topics[0]
+			}
 		}
-		x.Topics = encode.Grow(slab, x.Topics)
 	}
 	x.Topics = x.Topics[:n+1]
 	t := &x.Topics[n]
@@ -535,7 +558,8 @@ type memoryRequest struct {
 	owner                      *RequestData // a copy of the struct gets its own memory
 	common                     encode.Memory
 	topics                     encode.Topics
-	names                      *view.Names // for CopyTo
+	first                      *RequestTopicData // the array of topics, if the memory was made only for its table
+	names                      *view.Names       // for CopyTo
 	slabRequestTopic           encode.Slab[RequestTopicData]
 	slabRequestPartition       encode.Slab[RequestPartitionData]
 	slabInt32                  encode.Slab[int32]

@@ -78,7 +78,10 @@ func (x *RequestDirectoryData) findTopic(id fastcodec.UUID) int {
 	if len(x.Topics) > encode.FewTopics {
 		table := encode.Nested(&x.table, &x.Topics[0])
 		return table.Find(nil, id, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
-			return nil, x.Topics[i].TopicID
+			if all := x.Topics[:cap(x.Topics)]; uint(i) < uint(len(all)) {
+				return nil, all[i].TopicID
+			}
+			return nil, fastcodec.UUID{}
 		})
 	}
 	x.table = nil

@@ -97,9 +97,12 @@ func (x *RequestData) topicFor(topic []byte) *RequestTopicData {
 		return t
 	}
 	if mem != nil && mem.owner != x {
-		mem = x.detach()
+		mem = x.adopt(mem)
 	} else if mem != nil && mem.common.Copied {
 		mem.common.Shared = true
+		if mem.first != nil {
+			mem.first = encode.Hidden(x.Topics)
+		}
 	}
 	i := len(x.Topics) - 1
 	if i < 0 || !encode.Equal(x.Topics[i].Topic, topic) {
@@ -183,11 +186,15 @@ func (x *RequestData) findTopic(mem *memoryRequest, parsed bool, topic []byte) i
 		if mem == nil {
 			mem = x.resetMemory()
 			mem.common.KeepArrays()
+			mem.first = &x.Topics[0]
 		} else if !parsed {
 			mem.topics.From(nil)
 		}
 		return mem.topics.Find(topic, fastcodec.UUID{}, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
-			return x.Topics[i].Topic, fastcodec.UUID{}
+			if all := x.Topics[:cap(x.Topics)]; uint(i) < uint(len(all)) {
+				return all[i].Topic, fastcodec.UUID{}
+			}
+			return nil, fastcodec.UUID{}
 		})
 	}
 	if mem != nil {
@@ -200,6 +207,19 @@ func (x *RequestData) findTopic(mem *memoryRequest, parsed bool, topic []byte) i
 		}
 	}
 	return len(all)
+}
+
+func (x *RequestData) adopt(mem *memoryRequest) *memoryRequest {
+	if mem.first == nil || mem.topics.Keys != 0 {
+		return x.detach()
+	}
+	all, n := x.Topics[:cap(x.Topics)], len(x.Topics)
+	if n == 0 || &all[0] != mem.first || n < len(all) && all[n].Partitions != nil {
+		x.mem = nil // there is nothing to inherit
+		return x.detach()
+	}
+	mem.owner = x
+	return mem
 }
 
 func (x *RequestData) grow(t *RequestTopicData) {
@@ -253,11 +273,14 @@ func (x *RequestData) dropWaste(mem *memoryRequest) {
 func (x *RequestData) addTopic() *RequestTopicData {
 	n := len(x.Topics)
 	if n == cap(x.Topics) {
-		var slab *encode.Slab[RequestTopicData]
 		if mem := encode.Hidden(x.mem); mem != nil && !mem.common.Copied {
-			slab = &mem.slabRequestTopic
+			x.Topics = encode.Grow(&mem.slabRequestTopic, x.Topics)
+		} else {
+			x.Topics = encode.Grow(nil, x.Topics)
+			if mem != nil && mem.first != nil {
+				mem.first = &x.Topics[0]
+			}
 		}
-		x.Topics = encode.Grow(slab, x.Topics)
 	}
 	x.Topics = x.Topics[:n+1]
 	t := &x.Topics[n]
@@ -543,6 +566,7 @@ type memoryRequest struct {
 	owner                     *RequestData // a copy of the struct gets its own memory
 	common                    encode.Memory
 	topics                    encode.Topics
+	first                     *RequestTopicData // the array of topics, if the memory was made only for its table
 	slabRequestTopic          encode.Slab[RequestTopicData]
 	slabRequestLeaderEndpoint encode.Slab[RequestLeaderEndpointData]
 	slabRequestPartition      encode.Slab[RequestPartitionData]

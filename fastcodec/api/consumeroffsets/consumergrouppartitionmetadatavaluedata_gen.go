@@ -92,9 +92,12 @@ func (x *ConsumerGroupPartitionMetadataValueData) topicFor(id fastcodec.UUID, to
 		return t
 	}
 	if mem != nil && mem.owner != x {
-		mem = x.detach()
+		mem = x.adopt(mem)
 	} else if mem != nil && mem.common.Copied {
 		mem.common.Shared = true
+		if mem.first != nil {
+			mem.first = encode.Hidden(x.Topics)
+		}
 	}
 	i := len(x.Topics) - 1
 	if i < 0 || x.Topics[i].TopicID != id || !encode.Equal(x.Topics[i].Topic, topic) {
@@ -194,11 +197,15 @@ func (x *ConsumerGroupPartitionMetadataValueData) findTopic(mem *memoryConsumerG
 		if mem == nil {
 			mem = x.resetMemory()
 			mem.common.KeepArrays()
+			mem.first = &x.Topics[0]
 		} else if !parsed {
 			mem.topics.From(nil)
 		}
 		return mem.topics.Find(topic, id, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
-			return x.Topics[i].Topic, x.Topics[i].TopicID
+			if all := x.Topics[:cap(x.Topics)]; uint(i) < uint(len(all)) {
+				return all[i].Topic, all[i].TopicID
+			}
+			return nil, fastcodec.UUID{}
 		})
 	}
 	var keys encode.Keys
@@ -221,6 +228,19 @@ func (x *ConsumerGroupPartitionMetadataValueData) findTopic(mem *memoryConsumerG
 		}
 	}
 	return len(all)
+}
+
+func (x *ConsumerGroupPartitionMetadataValueData) adopt(mem *memoryConsumerGroupPartitionMetadataValue) *memoryConsumerGroupPartitionMetadataValue {
+	if mem.first == nil || mem.topics.Keys != 0 {
+		return x.detach()
+	}
+	all, n := x.Topics[:cap(x.Topics)], len(x.Topics)
+	if n == 0 || &all[0] != mem.first || n < len(all) && all[n].Partitions != nil {
+		x.mem = nil // there is nothing to inherit
+		return x.detach()
+	}
+	mem.owner = x
+	return mem
 }
 
 func (x *ConsumerGroupPartitionMetadataValueData) grow(t *ConsumerGroupPartitionMetadataValueTopicData) {
@@ -274,11 +294,14 @@ func (x *ConsumerGroupPartitionMetadataValueData) dropWaste(mem *memoryConsumerG
 func (x *ConsumerGroupPartitionMetadataValueData) addTopic() *ConsumerGroupPartitionMetadataValueTopicData {
 	n := len(x.Topics)
 	if n == cap(x.Topics) {
-		var slab *encode.Slab[ConsumerGroupPartitionMetadataValueTopicData]
 		if mem := encode.Hidden(x.mem); mem != nil && !mem.common.Copied {
-			slab = &mem.slabConsumerGroupPartitionMetadataValueTopic
+			x.Topics = encode.Grow(&mem.slabConsumerGroupPartitionMetadataValueTopic, x.Topics)
+		} else {
+			x.Topics = encode.Grow(nil, x.Topics)
+			if mem != nil && mem.first != nil {
+				mem.first = &x.Topics[0]
+			}
 		}
-		x.Topics = encode.Grow(slab, x.Topics)
 	}
 	x.Topics = x.Topics[:n+1]
 	t := &x.Topics[n]
@@ -419,6 +442,7 @@ type memoryConsumerGroupPartitionMetadataValue struct {
 	owner                                            *ConsumerGroupPartitionMetadataValueData // a copy of the struct gets its own memory
 	common                                           encode.Memory
 	topics                                           encode.Topics
+	first                                            *ConsumerGroupPartitionMetadataValueTopicData // the array of topics, if the memory was made only for its table
 	slabConsumerGroupPartitionMetadataValueTopic     encode.Slab[ConsumerGroupPartitionMetadataValueTopicData]
 	slabConsumerGroupPartitionMetadataValuePartition encode.Slab[ConsumerGroupPartitionMetadataValuePartitionData]
 	slabString                                       encode.Slab[[]byte]

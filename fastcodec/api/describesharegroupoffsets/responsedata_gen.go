@@ -87,7 +87,10 @@ func (x *ResponseGroupData) findTopic(topic []byte, id fastcodec.UUID) int {
 			}
 		}
 		return table.Find(topic, id, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
-			return x.Topics[i].Topic, x.Topics[i].TopicID
+			if all := x.Topics[:cap(x.Topics)]; uint(i) < uint(len(all)) {
+				return all[i].Topic, all[i].TopicID
+			}
+			return nil, fastcodec.UUID{}
 		})
 	}
 	x.table = nil

@@ -95,9 +95,12 @@ func (x *ResponseData) topicFor(topic []byte) *ResponseTopicData {
 		return t
 	}
 	if mem != nil && mem.owner != x {
-		mem = x.detach()
+		mem = x.adopt(mem)
 	} else if mem != nil && mem.common.Copied {
 		mem.common.Shared = true
+		if mem.first != nil {
+			mem.first = encode.Hidden(x.Topics)
+		}
 	}
 	i := len(x.Topics) - 1
 	if i < 0 || !encode.Equal(x.Topics[i].Topic, topic) {
@@ -181,11 +184,15 @@ func (x *ResponseData) findTopic(mem *memoryResponse, parsed bool, topic []byte)
 		if mem == nil {
 			mem = x.resetMemory()
 			mem.common.KeepArrays()
+			mem.first = &x.Topics[0]
 		} else if !parsed {
 			mem.topics.From(nil)
 		}
 		return mem.topics.Find(topic, fastcodec.UUID{}, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
-			return x.Topics[i].Topic, fastcodec.UUID{}
+			if all := x.Topics[:cap(x.Topics)]; uint(i) < uint(len(all)) {
+				return all[i].Topic, fastcodec.UUID{}
+			}
+			return nil, fastcodec.UUID{}
 		})
 	}
 	if mem != nil {
@@ -198,6 +205,19 @@ func (x *ResponseData) findTopic(mem *memoryResponse, parsed bool, topic []byte)
 		}
 	}
 	return len(all)
+}
+
+func (x *ResponseData) adopt(mem *memoryResponse) *memoryResponse {
+	if mem.first == nil || mem.topics.Keys != 0 {
+		return x.detach()
+	}
+	all, n := x.Topics[:cap(x.Topics)], len(x.Topics)
+	if n == 0 || &all[0] != mem.first || n < len(all) && all[n].Partitions != nil {
+		x.mem = nil // there is nothing to inherit
+		return x.detach()
+	}
+	mem.owner = x
+	return mem
 }
 
 func (x *ResponseData) grow(t *ResponseTopicData) {
@@ -251,11 +271,14 @@ func (x *ResponseData) dropWaste(mem *memoryResponse) {
 func (x *ResponseData) addTopic() *ResponseTopicData {
 	n := len(x.Topics)
 	if n == cap(x.Topics) {
-		var slab *encode.Slab[ResponseTopicData]
 		if mem := encode.Hidden(x.mem); mem != nil && !mem.common.Copied {
-			slab = &mem.slabResponseTopic
+			x.Topics = encode.Grow(&mem.slabResponseTopic, x.Topics)
+		} else {
+			x.Topics = encode.Grow(nil, x.Topics)
+			if mem != nil && mem.first != nil {
+				mem.first = &x.Topics[0]
+			}
 		}
-		x.Topics = encode.Grow(slab, x.Topics)
 	}
 	x.Topics = x.Topics[:n+1]
 	t := &x.Topics[n]
@@ -506,6 +529,7 @@ type memoryResponse struct {
 	owner                    *ResponseData // a copy of the struct gets its own memory
 	common                   encode.Memory
 	topics                   encode.Topics
+	first                    *ResponseTopicData // the array of topics, if the memory was made only for its table
 	slabResponseTopic        encode.Slab[ResponseTopicData]
 	slabResponseNodeEndpoint encode.Slab[ResponseNodeEndpointData]
 	slabResponsePartition    encode.Slab[ResponsePartitionData]
