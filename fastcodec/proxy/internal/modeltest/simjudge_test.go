@@ -209,7 +209,9 @@ func (s *simulation) checkShutdowns() {
 		disturbed := slices.ContainsFunc(s.events, func(other event) bool {
 			overlaps := other != e && other.from <= e.to && e.from <= other.to+other.aftermath()
 			isBrief := other.kind == brokerPauses && other.to-other.from < briefPause
-			return other.kind == clientsStall && other.from <= e.from || overlaps && !isBrief
+			// Shutdown waits for the requests that it has begun to read, and these clients never finish theirs.
+			stalls := other.kind == clientsStall || other.kind == strangersCome && e.from <= other.to+loginTime
+			return stalls && other.from <= e.from || overlaps && !isBrief
 		})
 		switch {
 		case err == nil || disturbed:
