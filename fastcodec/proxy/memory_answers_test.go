@@ -85,7 +85,7 @@ func TestSteadyAnswersAllocateNothing(t *testing.T) {
 	}
 }
 
-func BenchmarkAnswer(b *testing.B) {
+func BenchmarkHandlersAnswer(b *testing.B) {
 	for _, size := range []int{100, 1 << 20} {
 		b.Run(fmt.Sprint(size), func(b *testing.B) {
 			asked, answer := fetchRequest(b, 1), fetchAnswer(size, 1)
