@@ -20,7 +20,7 @@ var readmeRows = []readmeRow{
 	{"answer DescribeQuorum with a generated writer", "Answer", "DescribeQuorum, generated writer", "tuned kmsg"},
 	{"answer Metadata with the library's structs", "Answer", "Metadata, structs", "tuned kmsg"},
 	{"answer ListGroups v4 with the library's structs", "Answer", "ListGroups v4, structs", "tuned kmsg"},
-	{"edit recorded bodies of 0 to 15 bytes", "Edit", "bodies of 0 to 15 bytes", "reused kmsg"},
+	{"re-encode captured bodies of 0 to 15 bytes", "Edit", "bodies of 0 to 15 bytes", "reused kmsg"},
 	{"build a Heartbeat request with the library's structs", "Request", "Heartbeat, structs", "tuned kmsg"},
 	{"build a Heartbeat request with a local struct", "Request", "Heartbeat, local struct", "tuned kmsg"},
 	{"build a Produce request with a generated writer", "Request", "Produce, generated writer", "tuned kmsg"},
