@@ -1228,9 +1228,11 @@ func (x *metadataAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 func (x *metadataAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
 	version := h.Version
 	stored := 0 // the header is written only once, since its fields may lie in dst
-	head := dst[:len(dst)+stored]
+	var head []byte
 	if stored == 0 {
 		head = kwPutResponseHeader(dst, h, fastcodec.Metadata, 0, 9, 13)
+	} else {
+		head = dst[:len(dst)+stored]
 	}
 	if head == nil {
 		var err error
@@ -1676,7 +1678,7 @@ func (x *produceAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[57]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		v[o+0] = 2 // one element
 		o += 1
 		{
@@ -1717,7 +1719,7 @@ func (x *produceAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[168]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		v[o+0] = 2 // one element
 		o += 1
 		{
@@ -1763,7 +1765,7 @@ func (x *produceAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[176]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
@@ -1806,7 +1808,7 @@ func (x *produceAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[170]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
@@ -1847,7 +1849,7 @@ func (x *produceAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[162]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
@@ -1887,7 +1889,7 @@ func (x *produceAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[154]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
@@ -1926,7 +1928,7 @@ func (x *produceAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[150]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
@@ -1993,7 +1995,7 @@ func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData)
 		}
 		v, o := (*[66]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		v[o+8] = 0 // no tagged fields in the header
 		o += 9
@@ -2028,8 +2030,8 @@ func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData)
 		binary.BigEndian.PutUint32(v[o+1:], 0) // ThrottleTimeMs
 		v[o+5] = 0                             // no tagged fields
 		o += 6
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version >= 9 && version <= 12:
 		b := dst
@@ -2039,7 +2041,7 @@ func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData)
 		}
 		v, o := (*[177]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		v[o+8] = 0 // no tagged fields in the header
 		o += 9
@@ -2079,8 +2081,8 @@ func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData)
 		binary.BigEndian.PutUint32(v[o+1:], 0) // ThrottleTimeMs
 		v[o+5] = 0                             // no tagged fields
 		o += 6
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version == 8:
 		b := dst
@@ -2090,7 +2092,7 @@ func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData)
 		}
 		v, o := (*[184]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
@@ -2126,8 +2128,8 @@ func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData)
 		}
 		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
 		o += 4
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version >= 5 && version <= 7:
 		b := dst
@@ -2137,7 +2139,7 @@ func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData)
 		}
 		v, o := (*[178]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
@@ -2171,8 +2173,8 @@ func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData)
 		}
 		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
 		o += 4
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version >= 2 && version <= 4:
 		b := dst
@@ -2182,7 +2184,7 @@ func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData)
 		}
 		v, o := (*[170]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
@@ -2215,8 +2217,8 @@ func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData)
 		}
 		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
 		o += 4
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version == 1:
 		b := dst
@@ -2226,7 +2228,7 @@ func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData)
 		}
 		v, o := (*[162]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
@@ -2258,8 +2260,8 @@ func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData)
 		}
 		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
 		o += 4
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version == 0:
 		b := dst
@@ -2269,7 +2271,7 @@ func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData)
 		}
 		v, o := (*[158]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
@@ -2299,13 +2301,15 @@ func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData)
 				o += 14
 			}
 		}
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
-	head := dst[:len(dst)+stored]
+	var head []byte
 	if stored == 0 {
 		head = kwPutResponseHeader(dst, h, fastcodec.Produce, 0, 9, 13)
+	} else {
+		head = dst[:len(dst)+stored]
 	}
 	if head == nil {
 		var err error
@@ -2920,7 +2924,7 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[65]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		var w []byte
 		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
 		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
@@ -2972,7 +2976,7 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[176]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		var w []byte
 		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
 		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
@@ -3029,7 +3033,7 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[188]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
 		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
 		binary.BigEndian.PutUint32(v[o+6:], 0)  // SessionID
@@ -3082,7 +3086,7 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[184]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
 		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
 		binary.BigEndian.PutUint32(v[o+6:], 0)  // SessionID
@@ -3134,7 +3138,7 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[178]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		if (x.Code != 0) && !(func() bool {
 			for i := range x.Topics {
 				if x := &x.Topics[i]; !(x == nil) && (func() bool {
@@ -3201,7 +3205,7 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[170]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		if (x.Code != 0) && !(func() bool {
 			for i := range x.Topics {
 				if x := &x.Topics[i]; !(x == nil) && (func() bool {
@@ -3267,7 +3271,7 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[158]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		if (x.Code != 0) && !(func() bool {
 			for i := range x.Topics {
 				if x := &x.Topics[i]; !(x == nil) && (func() bool {
@@ -3331,7 +3335,7 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[154]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		if (x.Code != 0) && !(func() bool {
 			for i := range x.Topics {
 				if x := &x.Topics[i]; !(x == nil) && (func() bool {
@@ -3426,7 +3430,7 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 		}
 		v, o := (*[74]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		var w []byte
 		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		v[o+8] = 0 // no tagged fields in the header
@@ -3483,7 +3487,7 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 		}
 		v, o := (*[185]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		var w []byte
 		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		v[o+8] = 0 // no tagged fields in the header
@@ -3545,7 +3549,7 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 		}
 		v, o := (*[196]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
@@ -3602,7 +3606,7 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 		}
 		v, o := (*[192]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
@@ -3658,7 +3662,7 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 		}
 		v, o := (*[186]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
@@ -3729,7 +3733,7 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 		}
 		v, o := (*[178]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
@@ -3799,7 +3803,7 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 		}
 		v, o := (*[166]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
@@ -3867,7 +3871,7 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 		}
 		v, o := (*[162]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
@@ -3927,9 +3931,11 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
-	head := dst[:len(dst)+stored]
+	var head []byte
 	if stored == 0 {
 		head = kwPutResponseHeader(dst, h, fastcodec.Fetch, 0, 12, 18)
+	} else {
+		head = dst[:len(dst)+stored]
 	}
 	if head == nil {
 		var err error
@@ -4664,8 +4670,8 @@ func (x *listAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([
 		v[o+0] = 0 // no tagged fields
 		v[o+1] = 0 // no tagged fields
 		o += 2
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version == 4:
 		b := dst
@@ -4720,8 +4726,8 @@ func (x *listAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([
 		v[o+0] = 0 // no tagged fields
 		v[o+1] = 0 // no tagged fields
 		o += 2
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version == 3:
 		b := dst
@@ -4766,8 +4772,8 @@ func (x *listAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([
 		v[o+0] = 0 // no tagged fields
 		v[o+1] = 0 // no tagged fields
 		o += 2
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version >= 1 && version <= 2:
 		b := dst
@@ -4808,8 +4814,8 @@ func (x *listAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([
 				o += len(s)
 			}
 		}
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version == 0:
 		b := dst
@@ -4849,13 +4855,15 @@ func (x *listAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([
 				o += len(s)
 			}
 		}
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
-	head := dst[:len(dst)+stored]
+	var head []byte
 	if stored == 0 {
 		head = kwPutResponseHeader(dst, h, fastcodec.ListGroups, 0, 3, 5)
+	} else {
+		head = dst[:len(dst)+stored]
 	}
 	if head == nil {
 		var err error
@@ -5037,8 +5045,8 @@ func (x *heartbeatAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderDat
 		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
 		v[o+6] = 0 // no tagged fields
 		o += 7
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version >= 1 && version <= 3:
 		b := dst
@@ -5053,8 +5061,8 @@ func (x *heartbeatAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderDat
 		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
 		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Code))
 		o += 6
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version == 0:
 		b := dst
@@ -5068,13 +5076,15 @@ func (x *heartbeatAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderDat
 		stored = o
 		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Code))
 		o += 2
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
-	head := dst[:len(dst)+stored]
+	var head []byte
 	if stored == 0 {
 		head = kwPutResponseHeader(dst, h, fastcodec.Heartbeat, 0, 4, 4)
+	} else {
+		head = dst[:len(dst)+stored]
 	}
 	if head == nil {
 		var err error
@@ -5205,14 +5215,23 @@ func kwPut(d *[126]byte, s []byte) {
 	})
 }
 
-// kwPutID stores a client id after its length. The id may overlap w, since a relay may write over
-// the frame that it has read, so each case loads the end of the id before it moves the start.
+// kwPutID stores a client id, which must fit, after its length. The id may overlap w, since a relay may
+// write over the frame that it has read, so each case loads the end of the id before it moves the start.
+// If any case called copy, AppendFrame would save its arguments on the stack for ids of every length.
 func kwPutID(w *[128]byte, id []byte) {
 	kwInlineAgain(func() {
 		w[0], w[1] = 0, byte(len(id))
 		switch n := len(id); {
 		case n > 32:
-			copy(w[2:], id)
+			if n > 64 {
+				first, last := [64]byte(id), [64]byte(id[n-64:])
+				*(*[64]byte)(w[2:]) = first
+				*(*[64]byte)(w[2+n-64:]) = last
+			} else {
+				first, last := [32]byte(id), [32]byte(id[n-32:])
+				*(*[32]byte)(w[2:]) = first
+				*(*[32]byte)(w[2+n-32:]) = last
+			}
 		case n >= 16:
 			y, z := [8]byte(id[n-16:]), [8]byte(id[n-8:])
 			*(*[16]byte)(w[2:]) = [16]byte(id)

@@ -172,7 +172,7 @@ func (x *quorumRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[136]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		v[o+0] = 2 // one element
 		o += 1
 		{
@@ -229,7 +229,7 @@ func (x *quorumRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) 
 		}
 		v, o := (*[277]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		v[o+4] = 0  // the API key
 		v[o+5] = 55 // the API key
 		v[o+6] = byte(version >> 8)
@@ -273,13 +273,15 @@ func (x *quorumRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) 
 		v[o+0] = 0 // no tagged fields
 		v[o+1] = 0 // no tagged fields
 		o += 2
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
-	head := dst[:len(dst)+stored]
+	var head []byte
 	if stored == 0 {
 		head = kwPutRequestHeader(dst, h, fastcodec.DescribeQuorum, 0, 0, 2)
+	} else {
+		head = dst[:len(dst)+stored]
 	}
 	if head == nil {
 		var err error
@@ -548,7 +550,7 @@ func (x *produceRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[31]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		var w []byte
 		v[o+0] = 0 // TransactionalID is null
 		binary.BigEndian.PutUint16(v[o+1:], uint16(x.Acks))
@@ -596,7 +598,7 @@ func (x *produceRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[142]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		var w []byte
 		v[o+0] = 0 // TransactionalID is null
 		binary.BigEndian.PutUint16(v[o+1:], uint16(x.Acks))
@@ -653,7 +655,7 @@ func (x *produceRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[152]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		binary.BigEndian.PutUint16(v[o+0:], 0xffff) // TransactionalID is null
 		binary.BigEndian.PutUint16(v[o+2:], uint16(x.Acks))
 		binary.BigEndian.PutUint32(v[o+4:], uint32(x.TimeoutMs))
@@ -706,7 +708,7 @@ func (x *produceRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[150]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		binary.BigEndian.PutUint16(v[o+0:], uint16(x.Acks))
 		binary.BigEndian.PutUint32(v[o+2:], uint32(x.TimeoutMs))
 		binary.BigEndian.PutUint32(v[o+6:], 1) // one element
@@ -782,7 +784,7 @@ func (x *produceRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData)
 		}
 		v, o := (*[172]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		var w []byte
 		v[o+4] = 0 // the API key
 		v[o+5] = 0 // the API key
@@ -846,7 +848,7 @@ func (x *produceRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData)
 		}
 		v, o := (*[283]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		var w []byte
 		v[o+4] = 0 // the API key
 		v[o+5] = 0 // the API key
@@ -919,7 +921,7 @@ func (x *produceRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData)
 		}
 		v, o := (*[292]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		v[o+4] = 0 // the API key
 		v[o+5] = 0 // the API key
 		v[o+6] = byte(version >> 8)
@@ -986,7 +988,7 @@ func (x *produceRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData)
 		}
 		v, o := (*[290]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		v[o+4] = 0 // the API key
 		v[o+5] = 0 // the API key
 		v[o+6] = byte(version >> 8)
@@ -1045,9 +1047,11 @@ func (x *produceRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData)
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
-	head := dst[:len(dst)+stored]
+	var head []byte
 	if stored == 0 {
 		head = kwPutRequestHeader(dst, h, fastcodec.Produce, 0, 9, 13)
+	} else {
+		head = dst[:len(dst)+stored]
 	}
 	if head == nil {
 		var err error
@@ -1552,7 +1556,7 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[202]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		binary.BigEndian.PutUint32(v[o+0:], uint32(x.MaxWaitMs))
 		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MinBytes))
 		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MaxBytes))
@@ -1608,7 +1612,7 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[206]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
 		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
 		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
@@ -1665,7 +1669,7 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[317]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
 		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
 		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
@@ -1731,7 +1735,7 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[321]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
 		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
 		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
@@ -1792,7 +1796,7 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[193]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
 		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
 		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
@@ -1843,7 +1847,7 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[189]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		binary.BigEndian.PutUint32(v[o+0:], 0xffffffff) // ReplicaID
 		binary.BigEndian.PutUint32(v[o+4:], uint32(x.MaxWaitMs))
 		binary.BigEndian.PutUint32(v[o+8:], uint32(x.MinBytes))
@@ -1893,7 +1897,7 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[177]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		if x.Session != 0 {
 			break
 		}
@@ -1942,7 +1946,7 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[169]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		if x.Session != 0 {
 			break
 		}
@@ -1990,7 +1994,7 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[168]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		if x.Session != 0 {
 			break
 		}
@@ -2037,7 +2041,7 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[164]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		if x.Session != 0 {
 			break
 		}
@@ -2119,7 +2123,7 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		}
 		v, o := (*[343]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		v[o+4] = 0 // the API key
 		v[o+5] = 1 // the API key
 		v[o+6] = byte(version >> 8)
@@ -2180,8 +2184,8 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		}
 		v[o+0] = 0 // no tagged fields
 		o += 1
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version >= 13 && version <= 14:
 		b := dst
@@ -2191,7 +2195,7 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		}
 		v, o := (*[347]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		v[o+4] = 0 // the API key
 		v[o+5] = 1 // the API key
 		v[o+6] = byte(version >> 8)
@@ -2253,8 +2257,8 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		}
 		v[o+0] = 0 // no tagged fields
 		o += 1
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version == 12:
 		b := dst
@@ -2264,7 +2268,7 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		}
 		v, o := (*[458]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		v[o+4] = 0 // the API key
 		v[o+5] = 1 // the API key
 		v[o+6] = byte(version >> 8)
@@ -2335,8 +2339,8 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		}
 		v[o+0] = 0 // no tagged fields
 		o += 1
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version == 11:
 		b := dst
@@ -2346,7 +2350,7 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		}
 		v, o := (*[461]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		v[o+4] = 0 // the API key
 		v[o+5] = 1 // the API key
 		v[o+6] = byte(version >> 8)
@@ -2410,8 +2414,8 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version >= 9 && version <= 10:
 		b := dst
@@ -2421,7 +2425,7 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		}
 		v, o := (*[333]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		v[o+4] = 0 // the API key
 		v[o+5] = 1 // the API key
 		v[o+6] = byte(version >> 8)
@@ -2475,8 +2479,8 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		}
 		binary.BigEndian.PutUint32(v[o+0:], 0) // ForgottenTopicsData is empty
 		o += 4
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version >= 7 && version <= 8:
 		b := dst
@@ -2486,7 +2490,7 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		}
 		v, o := (*[329]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		v[o+4] = 0 // the API key
 		v[o+5] = 1 // the API key
 		v[o+6] = byte(version >> 8)
@@ -2539,8 +2543,8 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		}
 		binary.BigEndian.PutUint32(v[o+0:], 0) // ForgottenTopicsData is empty
 		o += 4
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version >= 5 && version <= 6:
 		b := dst
@@ -2550,7 +2554,7 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		}
 		v, o := (*[317]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		v[o+4] = 0 // the API key
 		v[o+5] = 1 // the API key
 		v[o+6] = byte(version >> 8)
@@ -2602,8 +2606,8 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 				o += 24
 			}
 		}
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version == 4:
 		b := dst
@@ -2613,7 +2617,7 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		}
 		v, o := (*[309]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		v[o+4] = 0 // the API key
 		v[o+5] = 1 // the API key
 		v[o+6] = byte(version >> 8)
@@ -2664,8 +2668,8 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 				o += 16
 			}
 		}
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version == 3:
 		b := dst
@@ -2675,7 +2679,7 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		}
 		v, o := (*[308]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		v[o+4] = 0 // the API key
 		v[o+5] = 1 // the API key
 		v[o+6] = byte(version >> 8)
@@ -2725,8 +2729,8 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 				o += 16
 			}
 		}
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version >= 0 && version <= 2:
 		b := dst
@@ -2736,7 +2740,7 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		}
 		v, o := (*[304]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		v[o+4] = 0 // the API key
 		v[o+5] = 1 // the API key
 		v[o+6] = byte(version >> 8)
@@ -2785,13 +2789,15 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 				o += 16
 			}
 		}
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
-	head := dst[:len(dst)+stored]
+	var head []byte
 	if stored == 0 {
 		head = kwPutRequestHeader(dst, h, fastcodec.Fetch, 0, 12, 18)
+	} else {
+		head = dst[:len(dst)+stored]
 	}
 	if head == nil {
 		var err error
@@ -3119,8 +3125,8 @@ func (x *heartbeatRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderDat
 		v[o+0] = 0 // GroupInstanceID is null
 		v[o+1] = 0 // no tagged fields
 		o += 2
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version == 3:
 		b := dst
@@ -3166,8 +3172,8 @@ func (x *heartbeatRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderDat
 		}
 		binary.BigEndian.PutUint16(v[o+0:], 0xffff) // GroupInstanceID is null
 		o += 2
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version >= 0 && version <= 2:
 		b := dst
@@ -3211,13 +3217,15 @@ func (x *heartbeatRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderDat
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
-	head := dst[:len(dst)+stored]
+	var head []byte
 	if stored == 0 {
 		head = kwPutRequestHeader(dst, h, fastcodec.Heartbeat, 0, 4, 4)
+	} else {
+		head = dst[:len(dst)+stored]
 	}
 	if head == nil {
 		var err error
@@ -3350,14 +3358,23 @@ func kwPut(d *[126]byte, s []byte) {
 	})
 }
 
-// kwPutID stores a client id after its length. The id may overlap w, since a relay may write over
-// the frame that it has read, so each case loads the end of the id before it moves the start.
+// kwPutID stores a client id, which must fit, after its length. The id may overlap w, since a relay may
+// write over the frame that it has read, so each case loads the end of the id before it moves the start.
+// If any case called copy, AppendFrame would save its arguments on the stack for ids of every length.
 func kwPutID(w *[128]byte, id []byte) {
 	kwInlineAgain(func() {
 		w[0], w[1] = 0, byte(len(id))
 		switch n := len(id); {
 		case n > 32:
-			copy(w[2:], id)
+			if n > 64 {
+				first, last := [64]byte(id), [64]byte(id[n-64:])
+				*(*[64]byte)(w[2:]) = first
+				*(*[64]byte)(w[2+n-64:]) = last
+			} else {
+				first, last := [32]byte(id), [32]byte(id[n-32:])
+				*(*[32]byte)(w[2:]) = first
+				*(*[32]byte)(w[2+n-32:]) = last
+			}
 		case n >= 16:
 			y, z := [8]byte(id[n-16:]), [8]byte(id[n-8:])
 			*(*[16]byte)(w[2:]) = [16]byte(id)

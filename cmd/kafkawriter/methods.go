@@ -69,9 +69,11 @@ func (x *$TYPE) AppendFrame(dst []byte, h *fastcodec.$SIDEHeaderData) ([]byte, e
 	version := h.Version
 	stored := 0 // the header is written only once, since its fields may lie in dst
 	$SMALL_FRAME
-	head := dst[:len(dst)+stored]
+	var head []byte
 	if stored == 0 {
 		head = kwPut$SIDEHeader(dst, h, $KEY, $HEADERS)
+	} else {
+		head = dst[:len(dst)+stored]
 	}
 	if head == nil {
 		var err error

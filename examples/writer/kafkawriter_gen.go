@@ -569,9 +569,11 @@ func (x *Answer) AppendTo(dst []byte, version int16) ([]byte, error) {
 func (x *Answer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
 	version := h.Version
 	stored := 0 // the header is written only once, since its fields may lie in dst
-	head := dst[:len(dst)+stored]
+	var head []byte
 	if stored == 0 {
 		head = kwPutResponseHeader(dst, h, fastcodec.DescribeQuorum, 0, 0, 2)
+	} else {
+		head = dst[:len(dst)+stored]
 	}
 	if head == nil {
 		var err error
@@ -1074,7 +1076,7 @@ func (x *Commit) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[171]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		{
 			s := []byte(x.Group)
 			if len(s) > 126 {
@@ -1123,7 +1125,7 @@ func (x *Commit) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[282]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		{
 			s := []byte(x.Group)
 			if len(s) > 126 {
@@ -1181,7 +1183,7 @@ func (x *Commit) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[290]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		{
 			s := []byte(x.Group)
 			if len(s) > 126 {
@@ -1235,7 +1237,7 @@ func (x *Commit) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[288]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		{
 			s := []byte(x.Group)
 			if len(s) > 126 {
@@ -1288,7 +1290,7 @@ func (x *Commit) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[284]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		{
 			s := []byte(x.Group)
 			if len(s) > 126 {
@@ -1340,7 +1342,7 @@ func (x *Commit) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[292]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		{
 			s := []byte(x.Group)
 			if len(s) > 126 {
@@ -1393,7 +1395,7 @@ func (x *Commit) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[292]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		{
 			s := []byte(x.Group)
 			if len(s) > 126 {
@@ -1446,7 +1448,7 @@ func (x *Commit) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[278]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		{
 			s := []byte(x.Group)
 			if len(s) > 126 {
@@ -1528,7 +1530,7 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		}
 		v, o := (*[312]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		v[o+4] = 0 // the API key
 		v[o+5] = 8 // the API key
 		v[o+6] = byte(version >> 8)
@@ -1582,8 +1584,8 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		v[o+0] = 0 // no tagged fields
 		v[o+1] = 0 // no tagged fields
 		o += 2
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version >= 8 && version <= 9:
 		b := dst
@@ -1593,7 +1595,7 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		}
 		v, o := (*[423]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		v[o+4] = 0 // the API key
 		v[o+5] = 8 // the API key
 		v[o+6] = byte(version >> 8)
@@ -1656,8 +1658,8 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		v[o+0] = 0 // no tagged fields
 		v[o+1] = 0 // no tagged fields
 		o += 2
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version == 7:
 		b := dst
@@ -1667,7 +1669,7 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		}
 		v, o := (*[430]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		v[o+4] = 0 // the API key
 		v[o+5] = 8 // the API key
 		v[o+6] = byte(version >> 8)
@@ -1724,8 +1726,8 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 				o += 18
 			}
 		}
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version == 6:
 		b := dst
@@ -1735,7 +1737,7 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		}
 		v, o := (*[428]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		v[o+4] = 0 // the API key
 		v[o+5] = 8 // the API key
 		v[o+6] = byte(version >> 8)
@@ -1791,8 +1793,8 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 				o += 18
 			}
 		}
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version == 5:
 		b := dst
@@ -1802,7 +1804,7 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		}
 		v, o := (*[424]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		v[o+4] = 0 // the API key
 		v[o+5] = 8 // the API key
 		v[o+6] = byte(version >> 8)
@@ -1857,8 +1859,8 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 				o += 14
 			}
 		}
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version >= 2 && version <= 4:
 		b := dst
@@ -1868,7 +1870,7 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		}
 		v, o := (*[432]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		v[o+4] = 0 // the API key
 		v[o+5] = 8 // the API key
 		v[o+6] = byte(version >> 8)
@@ -1924,8 +1926,8 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 				o += 14
 			}
 		}
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version == 1:
 		b := dst
@@ -1935,7 +1937,7 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		}
 		v, o := (*[432]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		v[o+4] = 0 // the API key
 		v[o+5] = 8 // the API key
 		v[o+6] = byte(version >> 8)
@@ -1991,8 +1993,8 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 				o += 22
 			}
 		}
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version == 0:
 		b := dst
@@ -2002,7 +2004,7 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		}
 		v, o := (*[418]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		v[o+4] = 0 // the API key
 		v[o+5] = 8 // the API key
 		v[o+6] = byte(version >> 8)
@@ -2055,13 +2057,15 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 				o += 14
 			}
 		}
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
-	head := dst[:len(dst)+stored]
+	var head []byte
 	if stored == 0 {
 		head = kwPutRequestHeader(dst, h, fastcodec.OffsetCommit, 0, 8, 10)
+	} else {
+		head = dst[:len(dst)+stored]
 	}
 	if head == nil {
 		var err error
@@ -2236,14 +2240,23 @@ func kwPut(d *[126]byte, s []byte) {
 	})
 }
 
-// kwPutID stores a client id after its length. The id may overlap w, since a relay may write over
-// the frame that it has read, so each case loads the end of the id before it moves the start.
+// kwPutID stores a client id, which must fit, after its length. The id may overlap w, since a relay may
+// write over the frame that it has read, so each case loads the end of the id before it moves the start.
+// If any case called copy, AppendFrame would save its arguments on the stack for ids of every length.
 func kwPutID(w *[128]byte, id []byte) {
 	kwInlineAgain(func() {
 		w[0], w[1] = 0, byte(len(id))
 		switch n := len(id); {
 		case n > 32:
-			copy(w[2:], id)
+			if n > 64 {
+				first, last := [64]byte(id), [64]byte(id[n-64:])
+				*(*[64]byte)(w[2:]) = first
+				*(*[64]byte)(w[2+n-64:]) = last
+			} else {
+				first, last := [32]byte(id), [32]byte(id[n-32:])
+				*(*[32]byte)(w[2:]) = first
+				*(*[32]byte)(w[2+n-32:]) = last
+			}
 		case n >= 16:
 			y, z := [8]byte(id[n-16:]), [8]byte(id[n-8:])
 			*(*[16]byte)(w[2:]) = [16]byte(id)

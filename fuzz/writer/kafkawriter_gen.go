@@ -1066,8 +1066,8 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[82]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := xx.Partitions[0]
-		xxxx := xxx.Aborted[0]
+		xxx := x.Topics[0].Partitions[0]
+		xxxx := x.Topics[0].Partitions[0].Aborted[0]
 		var w []byte
 		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
 		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
@@ -1137,8 +1137,8 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[82]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := xx.Partitions[0]
-		xxxx := xxx.Aborted[0]
+		xxx := x.Topics[0].Partitions[0]
+		xxxx := x.Topics[0].Partitions[0].Aborted[0]
 		var w []byte
 		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
 		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
@@ -1205,8 +1205,8 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[193]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := xx.Partitions[0]
-		xxxx := xxx.Aborted[0]
+		xxx := x.Topics[0].Partitions[0]
+		xxxx := x.Topics[0].Partitions[0].Aborted[0]
 		var w []byte
 		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
 		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
@@ -1281,8 +1281,8 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[204]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := xx.Partitions[0]
-		xxxx := xxx.Aborted[0]
+		xxx := x.Topics[0].Partitions[0]
+		xxxx := x.Topics[0].Partitions[0].Aborted[0]
 		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
 		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
 		binary.BigEndian.PutUint32(v[o+6:], 0)  // SessionID
@@ -1352,8 +1352,8 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[200]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := xx.Partitions[0]
-		xxxx := xxx.Aborted[0]
+		xxx := x.Topics[0].Partitions[0]
+		xxxx := x.Topics[0].Partitions[0].Aborted[0]
 		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
 		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
 		binary.BigEndian.PutUint32(v[o+6:], 0)  // SessionID
@@ -1421,8 +1421,8 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[194]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := xx.Partitions[0]
-		xxxx := xxx.Aborted[0]
+		xxx := x.Topics[0].Partitions[0]
+		xxxx := x.Topics[0].Partitions[0].Aborted[0]
 		if (x.Result.Code != 0) && !(func() bool {
 			for i := range x.Topics {
 				if x := &x.Topics[i]; !(x == nil) && (func() bool {
@@ -1505,8 +1505,8 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[186]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := xx.Partitions[0]
-		xxxx := xxx.Aborted[0]
+		xxx := x.Topics[0].Partitions[0]
+		xxxx := x.Topics[0].Partitions[0].Aborted[0]
 		if (x.Result.Code != 0) && !(func() bool {
 			for i := range x.Topics {
 				if x := &x.Topics[i]; !(x == nil) && (func() bool {
@@ -1588,7 +1588,7 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[158]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := xx.Partitions[0]
+		xxx := x.Topics[0].Partitions[0]
 		if (x.Result.Code != 0) && !(func() bool {
 			for i := range x.Topics {
 				if x := &x.Topics[i]; !(x == nil) && (func() bool {
@@ -1661,7 +1661,7 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[154]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := xx.Partitions[0]
+		xxx := x.Topics[0].Partitions[0]
 		if (x.Result.Code != 0) && !(func() bool {
 			for i := range x.Topics {
 				if x := &x.Topics[i]; !(x == nil) && (func() bool {
@@ -1767,8 +1767,8 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 		}
 		v, o := (*[91]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := xx.Partitions[0]
-		xxxx := xxx.Aborted[0]
+		xxx := x.Topics[0].Partitions[0]
+		xxxx := x.Topics[0].Partitions[0].Aborted[0]
 		var w []byte
 		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		v[o+8] = 0 // no tagged fields in the header
@@ -1843,8 +1843,8 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 		}
 		v, o := (*[91]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := xx.Partitions[0]
-		xxxx := xxx.Aborted[0]
+		xxx := x.Topics[0].Partitions[0]
+		xxxx := x.Topics[0].Partitions[0].Aborted[0]
 		var w []byte
 		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		v[o+8] = 0 // no tagged fields in the header
@@ -1916,8 +1916,8 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 		}
 		v, o := (*[202]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := xx.Partitions[0]
-		xxxx := xxx.Aborted[0]
+		xxx := x.Topics[0].Partitions[0]
+		xxxx := x.Topics[0].Partitions[0].Aborted[0]
 		var w []byte
 		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		v[o+8] = 0 // no tagged fields in the header
@@ -1997,8 +1997,8 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 		}
 		v, o := (*[212]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := xx.Partitions[0]
-		xxxx := xxx.Aborted[0]
+		xxx := x.Topics[0].Partitions[0]
+		xxxx := x.Topics[0].Partitions[0].Aborted[0]
 		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
@@ -2072,8 +2072,8 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 		}
 		v, o := (*[208]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := xx.Partitions[0]
-		xxxx := xxx.Aborted[0]
+		xxx := x.Topics[0].Partitions[0]
+		xxxx := x.Topics[0].Partitions[0].Aborted[0]
 		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
@@ -2145,8 +2145,8 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 		}
 		v, o := (*[202]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := xx.Partitions[0]
-		xxxx := xxx.Aborted[0]
+		xxx := x.Topics[0].Partitions[0]
+		xxxx := x.Topics[0].Partitions[0].Aborted[0]
 		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
@@ -2233,8 +2233,8 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 		}
 		v, o := (*[194]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := xx.Partitions[0]
-		xxxx := xxx.Aborted[0]
+		xxx := x.Topics[0].Partitions[0]
+		xxxx := x.Topics[0].Partitions[0].Aborted[0]
 		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
@@ -2320,7 +2320,7 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 		}
 		v, o := (*[166]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := xx.Partitions[0]
+		xxx := x.Topics[0].Partitions[0]
 		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
@@ -2397,7 +2397,7 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 		}
 		v, o := (*[162]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := xx.Partitions[0]
+		xxx := x.Topics[0].Partitions[0]
 		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
 		o += 8
 		stored = o
@@ -2466,9 +2466,11 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
-	head := dst[:len(dst)+stored]
+	var head []byte
 	if stored == 0 {
 		head = kwPutResponseHeader(dst, h, fastcodec.Fetch, 0, 12, 18)
+	} else {
+		head = dst[:len(dst)+stored]
 	}
 	if head == nil {
 		var err error
@@ -2829,9 +2831,11 @@ func (x *Described) AppendTo(dst []byte, version int16) ([]byte, error) {
 func (x *Described) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
 	version := h.Version
 	stored := 0 // the header is written only once, since its fields may lie in dst
-	head := dst[:len(dst)+stored]
+	var head []byte
 	if stored == 0 {
 		head = kwPutResponseHeader(dst, h, fastcodec.DescribeTopicPartitions, 0, 0, 0)
+	} else {
+		head = dst[:len(dst)+stored]
 	}
 	if head == nil {
 		var err error
@@ -3985,8 +3989,8 @@ func (x *Joined) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byt
 		v[o+0] = 0 // no tagged fields
 		v[o+1] = 0 // no tagged fields
 		o += 2
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version >= 7 && version <= 8:
 		b := dst
@@ -4088,8 +4092,8 @@ func (x *Joined) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byt
 		v[o+0] = 0 // no tagged fields
 		v[o+1] = 0 // no tagged fields
 		o += 2
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version == 6:
 		b := dst
@@ -4181,8 +4185,8 @@ func (x *Joined) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byt
 		v[o+0] = 0 // no tagged fields
 		v[o+1] = 0 // no tagged fields
 		o += 2
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version == 5:
 		b := dst
@@ -4270,8 +4274,8 @@ func (x *Joined) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byt
 				o += len(s)
 			}
 		}
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version >= 2 && version <= 4:
 		b := dst
@@ -4344,8 +4348,8 @@ func (x *Joined) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byt
 				o += len(s)
 			}
 		}
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version >= 0 && version <= 1:
 		b := dst
@@ -4417,13 +4421,15 @@ func (x *Joined) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byt
 				o += len(s)
 			}
 		}
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
-	head := dst[:len(dst)+stored]
+	var head []byte
 	if stored == 0 {
 		head = kwPutResponseHeader(dst, h, fastcodec.JoinGroup, 0, 6, 9)
+	} else {
+		head = dst[:len(dst)+stored]
 	}
 	if head == nil {
 		var err error
@@ -5327,7 +5333,7 @@ func (x *Fetching) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[177]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		if x.Replica != nil && (x.Replica.ID != -1) {
 			break
 		}
@@ -5382,7 +5388,7 @@ func (x *Fetching) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[169]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		if x.Replica != nil && (x.Replica.ID != -1) {
 			break
 		}
@@ -5436,7 +5442,7 @@ func (x *Fetching) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[168]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		if x.Replica != nil && (x.Replica.ID != -1) {
 			break
 		}
@@ -5489,7 +5495,7 @@ func (x *Fetching) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[164]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		if x.Replica != nil && (x.Replica.ID != -1) {
 			break
 		}
@@ -5581,7 +5587,7 @@ func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 		}
 		v, o := (*[317]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		v[o+4] = 0 // the API key
 		v[o+5] = 1 // the API key
 		v[o+6] = byte(version >> 8)
@@ -5639,8 +5645,8 @@ func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 				o += 24
 			}
 		}
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version == 4:
 		b := dst
@@ -5650,7 +5656,7 @@ func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 		}
 		v, o := (*[309]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		v[o+4] = 0 // the API key
 		v[o+5] = 1 // the API key
 		v[o+6] = byte(version >> 8)
@@ -5707,8 +5713,8 @@ func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 				o += 16
 			}
 		}
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version == 3:
 		b := dst
@@ -5718,7 +5724,7 @@ func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 		}
 		v, o := (*[308]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		v[o+4] = 0 // the API key
 		v[o+5] = 1 // the API key
 		v[o+6] = byte(version >> 8)
@@ -5774,8 +5780,8 @@ func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 				o += 16
 			}
 		}
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version >= 0 && version <= 2:
 		b := dst
@@ -5785,7 +5791,7 @@ func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 		}
 		v, o := (*[304]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		v[o+4] = 0 // the API key
 		v[o+5] = 1 // the API key
 		v[o+6] = byte(version >> 8)
@@ -5840,13 +5846,15 @@ func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 				o += 16
 			}
 		}
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
-	head := dst[:len(dst)+stored]
+	var head []byte
 	if stored == 0 {
 		head = kwPutRequestHeader(dst, h, fastcodec.Fetch, 0, 12, 18)
+	} else {
+		head = dst[:len(dst)+stored]
 	}
 	if head == nil {
 		var err error
@@ -6252,8 +6260,8 @@ func (x *Deleting) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 		binary.BigEndian.PutUint32(v[o+0:], 30000) // TimeoutMs
 		v[o+4] = 0                                 // no tagged fields
 		o += 5
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version >= 4 && version <= 5:
 		b := dst
@@ -6295,8 +6303,8 @@ func (x *Deleting) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 		binary.BigEndian.PutUint32(v[o+0:], 30000) // TimeoutMs
 		v[o+4] = 0                                 // no tagged fields
 		o += 5
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version >= 0 && version <= 3:
 		b := dst
@@ -6335,13 +6343,15 @@ func (x *Deleting) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 		}
 		binary.BigEndian.PutUint32(v[o+0:], 30000) // TimeoutMs
 		o += 4
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
-	head := dst[:len(dst)+stored]
+	var head []byte
 	if stored == 0 {
 		head = kwPutRequestHeader(dst, h, fastcodec.DeleteTopics, 0, 4, 6)
+	} else {
+		head = dst[:len(dst)+stored]
 	}
 	if head == nil {
 		var err error
@@ -6974,8 +6984,8 @@ func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		v[o+2] = 0 // IncludeTopicAuthorizedOperations
 		v[o+3] = 0 // no tagged fields
 		o += 4
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version == 10:
 		b := dst
@@ -7025,8 +7035,8 @@ func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		v[o+3] = 0 // IncludeTopicAuthorizedOperations
 		v[o+4] = 0 // no tagged fields
 		o += 5
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version == 9:
 		b := dst
@@ -7076,8 +7086,8 @@ func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		v[o+3] = 0 // IncludeTopicAuthorizedOperations
 		v[o+4] = 0 // no tagged fields
 		o += 5
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version == 8:
 		b := dst
@@ -7123,8 +7133,8 @@ func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		v[o+1] = 0 // IncludeClusterAuthorizedOperations
 		v[o+2] = 0 // IncludeTopicAuthorizedOperations
 		o += 3
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version >= 4 && version <= 7:
 		b := dst
@@ -7168,8 +7178,8 @@ func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		}
 		v[o+0] = 0 // AllowAutoTopicCreation
 		o += 1
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version >= 1 && version <= 3:
 		b := dst
@@ -7214,8 +7224,8 @@ func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 				o += len(s)
 			}
 		}
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version == 0:
 		b := dst
@@ -7263,13 +7273,15 @@ func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 				o += len(s)
 			}
 		}
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
-	head := dst[:len(dst)+stored]
+	var head []byte
 	if stored == 0 {
 		head = kwPutRequestHeader(dst, h, fastcodec.Metadata, 0, 9, 13)
+	} else {
+		head = dst[:len(dst)+stored]
 	}
 	if head == nil {
 		var err error
@@ -7557,7 +7569,7 @@ func (x *Producing) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[158]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		var w []byte
 		if x.Transaction == nil {
 			v[o+0] = 0 // TransactionalID is null
@@ -7619,7 +7631,7 @@ func (x *Producing) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[269]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		var w []byte
 		if x.Transaction == nil {
 			v[o+0] = 0 // TransactionalID is null
@@ -7690,7 +7702,7 @@ func (x *Producing) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[280]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		if x.Transaction == nil {
 			binary.BigEndian.PutUint16(v[o+0:], 0xffff) // TransactionalID is null
 			o += 2
@@ -7757,7 +7769,7 @@ func (x *Producing) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[150]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		if x.Transaction != nil {
 			break
 		}
@@ -7836,7 +7848,7 @@ func (x *Producing) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]b
 		}
 		v, o := (*[299]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		var w []byte
 		v[o+4] = 0 // the API key
 		v[o+5] = 0 // the API key
@@ -7914,7 +7926,7 @@ func (x *Producing) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]b
 		}
 		v, o := (*[410]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		var w []byte
 		v[o+4] = 0 // the API key
 		v[o+5] = 0 // the API key
@@ -8001,7 +8013,7 @@ func (x *Producing) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]b
 		}
 		v, o := (*[420]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		v[o+4] = 0 // the API key
 		v[o+5] = 0 // the API key
 		v[o+6] = byte(version >> 8)
@@ -8082,7 +8094,7 @@ func (x *Producing) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]b
 		}
 		v, o := (*[290]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		xxx := &xx.Partitions[0]
+		xxx := &x.Topics[0].Partitions[0]
 		v[o+4] = 0 // the API key
 		v[o+5] = 0 // the API key
 		v[o+6] = byte(version >> 8)
@@ -8144,9 +8156,11 @@ func (x *Producing) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]b
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
-	head := dst[:len(dst)+stored]
+	var head []byte
 	if stored == 0 {
 		head = kwPutRequestHeader(dst, h, fastcodec.Produce, 0, 9, 13)
+	} else {
+		head = dst[:len(dst)+stored]
 	}
 	if head == nil {
 		var err error
@@ -8515,8 +8529,8 @@ func (x *Beating) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byt
 		}
 		v[o+0] = 0 // no tagged fields
 		o += 1
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version == 3:
 		b := dst
@@ -8575,8 +8589,8 @@ func (x *Beating) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byt
 				o += len(s)
 			}
 		}
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	case version >= 0 && version <= 2:
 		b := dst
@@ -8623,13 +8637,15 @@ func (x *Beating) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byt
 			kwPut((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		binary.BigEndian.PutUint32(v[:], uint32(o-4))
 		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
-	head := dst[:len(dst)+stored]
+	var head []byte
 	if stored == 0 {
 		head = kwPutRequestHeader(dst, h, fastcodec.Heartbeat, 0, 4, 4)
+	} else {
+		head = dst[:len(dst)+stored]
 	}
 	if head == nil {
 		var err error
@@ -8763,14 +8779,23 @@ func kwPut(d *[126]byte, s []byte) {
 	})
 }
 
-// kwPutID stores a client id after its length. The id may overlap w, since a relay may write over
-// the frame that it has read, so each case loads the end of the id before it moves the start.
+// kwPutID stores a client id, which must fit, after its length. The id may overlap w, since a relay may
+// write over the frame that it has read, so each case loads the end of the id before it moves the start.
+// If any case called copy, AppendFrame would save its arguments on the stack for ids of every length.
 func kwPutID(w *[128]byte, id []byte) {
 	kwInlineAgain(func() {
 		w[0], w[1] = 0, byte(len(id))
 		switch n := len(id); {
 		case n > 32:
-			copy(w[2:], id)
+			if n > 64 {
+				first, last := [64]byte(id), [64]byte(id[n-64:])
+				*(*[64]byte)(w[2:]) = first
+				*(*[64]byte)(w[2+n-64:]) = last
+			} else {
+				first, last := [32]byte(id), [32]byte(id[n-32:])
+				*(*[32]byte)(w[2:]) = first
+				*(*[32]byte)(w[2+n-32:]) = last
+			}
 		case n >= 16:
 			y, z := [8]byte(id[n-16:]), [8]byte(id[n-8:])
 			*(*[16]byte)(w[2:]) = [16]byte(id)
