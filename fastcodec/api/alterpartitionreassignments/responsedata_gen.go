@@ -42,68 +42,92 @@ func NewResponseData() ResponseData {
 // AddPartition appends the result of [NewResponsePartitionData] to its topic. If x lacks
 // the topic, it appends a ResponseTopicData first. The result is valid until the next
 // call. It keeps the slice topic, so leave that unchanged until x is written. Rename or
-// replace topics only after the last call. Like append, it can use the spare capacity of
-// an array that you assigned. For any topic but the last, it first makes sure that no
-// other topic has its partitions there.
+// replace topics only after the last call. It overwrites no partition of another topic
+// of x, and never writes to an array of partitions that you made. It adds topics as
+// append does.
 //
 // To set other fields of a topic, or to list it twice, append it to Topics just before
 // its partitions: AddPartition fills it if given the same topic.
 //
 // After Reset, BorrowTo or AddPartitionOf, it reuses the memory of x. In a new struct or
 // after CopyTo, it allocates arrays that you may keep. In a message of more than about
-// 50,000 partitions, adding to a topic that isn't the last can allocate too.
+// 50,000 partitions, adding to a topic that isn't the last can allocate too. Above 32
+// topics, so can adding and removing many partitions in turn.
 func (x *ResponseData) AddPartition(topic []byte, partition int32) *ResponsePartitionData {
-	var t *ResponseTopicData
-	mem, n := encode.Hidden(x.mem), len(x.Topics)
-	if n > 0 && (mem == nil || mem.owner == x && (!mem.common.Copied || mem.common.Shared)) {
-		t = &x.Topics[n-1]
-	}
-	if t == nil || !(encode.Identical(t.Topic, topic)) {
-		if t == nil || mem == nil || mem.common.Copied || n == cap(x.Topics) {
-			t = x.topicFor(topic)
-		} else if !encode.Equal(t.Topic, topic) {
-			if i := x.findTopic(mem, false, topic); i < n {
-				t = x.revisit(i)
-			} else {
-				room := encode.Reserve(&mem.slabResponsePartition, min(len(t.Partitions), len(x.Topics[max(n-2, 0)].Partitions)))
-				mem.topics.Count(cap(room))
-				x.Topics = x.Topics[:n+1]
-				t = &x.Topics[n]
-				*t = ResponseTopicData{}
-				t.Topic, t.Partitions = topic, room
-			}
+	var p *ResponsePartitionData
+	if n := len(x.Topics); n == 0 {
+		p = x.addFirst(topic)
+	} else if t := &x.Topics[n-1]; cap(x.mem) > 0 && x.mem[:1][0].owner != x || !(encode.Identical(t.Topic, topic)) {
+		p = x.addAnywhere(topic)
+	} else {
+		if all, i := t.Partitions[:cap(t.Partitions)], len(t.Partitions); i < len(all) && all[i].Partition == encode.Vacant {
+			t.Partitions = t.Partitions[:i+1]
+			p = &all[i]
+		} else {
+			p = x.grow(t)
 		}
 	}
-	if len(t.Partitions) == cap(t.Partitions) {
-		x.grow(t)
-	}
-	i := len(t.Partitions)
-	t.Partitions = t.Partitions[:i+1]
-	p := &t.Partitions[i]
 	*p = ResponsePartitionData{}
 	p.ErrorMessage = []byte{}
 	p.Partition = partition
 	return p
 }
 
-func (x *ResponseData) topicFor(topic []byte) *ResponseTopicData {
+func (x *ResponseData) addFirst(topic []byte) *ResponsePartitionData {
 	mem := encode.Hidden(x.mem)
+	if mem != nil && mem.owner == x && !mem.common.Parsed && cap(x.Topics) > 0 && len(mem.slabResponsePartition.Used) == 0 && cap(mem.slabResponsePartition.Used) >= encode.LeastRoom {
+		mem.slabResponsePartition.Used = mem.slabResponsePartition.Used[:encode.LeastRoom]
+		room := mem.slabResponsePartition.Used[:encode.LeastRoom:encode.LeastRoom]
+		for i := 1; i < len(room); i++ {
+			room[i].Partition = encode.Vacant
+		}
+		x.Topics = x.Topics[:1]
+		t := &x.Topics[0]
+		mem.topics.Count(1)
+		*t = ResponseTopicData{}
+		t.Topic = topic
+		t.Partitions = room[:1]
+		return &room[0]
+	}
 	if mem == nil && cap(x.Topics) == 0 {
 		x.Topics = make([]ResponseTopicData, 1)
 		t := &x.Topics[0]
 		t.Topic = topic
-		t.Partitions = make([]ResponsePartitionData, 0, 1)
-		return t
+		t.Partitions = make([]ResponsePartitionData, 1)
+		return &t.Partitions[0]
 	}
-	if len(x.Topics) == 0 && cap(x.Topics) > 0 && mem != nil && mem.owner == x && !mem.common.Parsed && len(mem.slabResponsePartition.Used) == 0 {
-		mem.topics.Count(1)
-		x.Topics = x.Topics[:1]
-		t := &x.Topics[0]
-		*t = ResponseTopicData{}
-		t.Topic = topic
-		t.Partitions = encode.Reserve(&mem.slabResponsePartition, encode.LeastRoom)
-		return t
+	return x.grow(x.topicFor(topic))
+}
+
+func (x *ResponseData) addAnywhere(topic []byte) (p *ResponsePartitionData) {
+	mem, n := encode.Hidden(x.mem), len(x.Topics)
+	t := &x.Topics[n-1]
+	if mem == nil || mem.owner != x || mem.common.Copied || n == cap(x.Topics) || len(mem.slabResponsePartition.Used) == cap(mem.slabResponsePartition.Used) {
+		t = x.topicFor(topic)
+	} else if !encode.Equal(t.Topic, topic) {
+		i := x.findTopic(mem, false, topic)
+		if i == n {
+			room := encode.Reserve(&mem.slabResponsePartition, min(len(t.Partitions), len(x.Topics[max(n-2, 0)].Partitions)))
+			mem.topics.Count(cap(room))
+			x.Topics = x.Topics[:n+1]
+			t = &x.Topics[n]
+			*t = ResponseTopicData{}
+			t.Topic = topic
+			return t.moveTo(room)
+		}
+		t = &x.Topics[i]
 	}
+	if all, i := t.Partitions[:cap(t.Partitions)], len(t.Partitions); i < len(all) && all[i].Partition == encode.Vacant {
+		t.Partitions = t.Partitions[:i+1]
+		p = &all[i]
+	} else {
+		p = x.grow(t)
+	}
+	return p
+}
+
+func (x *ResponseData) topicFor(topic []byte) *ResponseTopicData {
+	mem := encode.Hidden(x.mem)
 	if mem != nil && mem.owner != x {
 		mem = x.adopt(mem)
 	} else if mem != nil && mem.common.Copied {
@@ -115,7 +139,7 @@ func (x *ResponseData) topicFor(topic []byte) *ResponseTopicData {
 	i := len(x.Topics) - 1
 	if i < 0 || !encode.Equal(x.Topics[i].Topic, topic) {
 		if i = x.findTopic(mem, false, topic); i < len(x.Topics) {
-			return x.revisit(i)
+			return &x.Topics[i]
 		}
 		next := x.addTopic()
 		next.Topic = topic
@@ -126,9 +150,9 @@ func (x *ResponseData) topicFor(topic []byte) *ResponseTopicData {
 // AddPartitionOf appends a parsed partition to its topic, with all fields and unknown
 // tags. If x lacks the topic, it is added in the same way. Strings, bytes and records
 // alias the body of v: leave it unchanged until x is written. Rename or replace topics
-// only after the last call. The result is valid until the next call. Like append, it can
-// use the spare capacity of an array that you assigned. For any topic but the last, it
-// first makes sure that no other topic has its partitions there.
+// only after the last call. The result is valid until the next call. It overwrites no
+// partition of another topic of x, and never writes to an array of partitions that you
+// made. It adds topics as append does.
 //
 // Begin with Reset or BorrowTo. If you add partitions after CopyTo, the next Reset,
 // CopyTo or BorrowTo allocates.
@@ -138,15 +162,17 @@ func (x *ResponseData) AddPartitionOf(v ResponsePartition) *ResponsePartitionDat
 	if mem != nil && mem.owner == x && mem.topics.Last < len(x.Topics) && mem.topics.Reads(v.m.Checked()) {
 		t = &x.Topics[mem.topics.Last]
 	}
+	var p *ResponsePartitionData
 	if t == nil || !encode.Equal(t.Topic, v.Topic()) {
-		t, mem = x.topicOf(ResponseTopic{m: v.m, s: v.topic})
+		p, mem = x.addToParsed(ResponseTopic{m: v.m, s: v.topic})
+	} else {
+		if all, i := t.Partitions[:cap(t.Partitions)], len(t.Partitions); i < len(all) && all[i].Partition == encode.Vacant {
+			t.Partitions = t.Partitions[:i+1]
+			p = &all[i]
+		} else {
+			p = x.grow(t)
+		}
 	}
-	if len(t.Partitions) == cap(t.Partitions) {
-		x.grow(t)
-	}
-	i := len(t.Partitions)
-	t.Partitions = t.Partitions[:i+1]
-	p := &t.Partitions[i]
 	p.fill(v, mem)
 	if mem.topics.Due(1, len(x.Topics)) {
 		x.dropWaste(mem)
@@ -154,7 +180,7 @@ func (x *ResponseData) AddPartitionOf(v ResponsePartition) *ResponsePartitionDat
 	return p
 }
 
-func (x *ResponseData) topicOf(v ResponseTopic) (*ResponseTopicData, *memoryResponse) {
+func (x *ResponseData) addToParsed(v ResponseTopic) (*ResponsePartitionData, *memoryResponse) {
 	mem := encode.Hidden(x.mem)
 	if mem == nil || mem.owner != x {
 		if mem = x.detach(); mem == nil {
@@ -163,7 +189,8 @@ func (x *ResponseData) topicOf(v ResponseTopic) (*ResponseTopicData, *memoryResp
 	}
 	if body := v.m.Checked(); !mem.topics.Reads(body) {
 		mem.common.BorrowMore(body)
-		mem.topics.Merge(body, 1)
+		mem.topics.Merge(1)
+		mem.topics.From(body)
 	}
 	i, topic := 0, v.Topic()
 	if len(x.Topics) > 0 {
@@ -172,7 +199,15 @@ func (x *ResponseData) topicOf(v ResponseTopic) (*ResponseTopicData, *memoryResp
 		mem.topics.Forget()
 	}
 	if mem.topics.Last = i; i < len(x.Topics) {
-		return x.revisit(i), mem
+		var p *ResponsePartitionData
+		t := &x.Topics[i]
+		if all, i := t.Partitions[:cap(t.Partitions)], len(t.Partitions); i < len(all) && all[i].Partition == encode.Vacant {
+			t.Partitions = t.Partitions[:i+1]
+			p = &all[i]
+		} else {
+			p = x.grow(t)
+		}
+		return p, mem
 	}
 	d := x.addTopic()
 	d.Topic = topic
@@ -182,11 +217,7 @@ func (x *ResponseData) topicOf(v ResponseTopic) (*ResponseTopicData, *memoryResp
 			mem.common.Tags(&d.UnknownTags, t)
 		}
 	}
-	d.Partitions = encode.Take(&mem.slabResponsePartition, min(4*v.Partitions().Len(), 16))[:0]
-	if i >= encode.FewTopics {
-		d.markVacant() // so that the next message of a merge can use the room
-	}
-	return d, mem
+	return d.moveTo(encode.Take(&mem.slabResponsePartition, min(4*v.Partitions().Len(), 16))[:0]), mem
 }
 
 func (x *ResponseData) findTopic(mem *memoryResponse, parsed bool, topic []byte) int {
@@ -230,25 +261,33 @@ func (x *ResponseData) adopt(mem *memoryResponse) *memoryResponse {
 	return mem
 }
 
-func (x *ResponseData) grow(t *ResponseTopicData) {
-	mem, n := encode.Hidden(x.mem), len(x.Topics)
-	earlier := n > 1 && t != &x.Topics[n-1]
-	switch {
-	case earlier && mem != nil && !mem.common.Parsed && mem.topics.IsHuge():
-		t.Partitions = encode.Grow(nil, t.Partitions)
-	case mem != nil && !mem.common.Copied:
-		t.Partitions = encode.Grow(&mem.slabResponsePartition, t.Partitions)
-		if mem.topics.Due(cap(t.Partitions)/4, n) { // on average, half of the new half gets used
+func (x *ResponseData) grow(t *ResponseTopicData) *ResponsePartitionData {
+	if len(t.Partitions) < cap(t.Partitions) && x.canReuse(t) {
+		return t.lengthen()
+	}
+	var room []ResponsePartitionData
+	switch mem, n := encode.Hidden(x.mem), len(x.Topics); {
+	case mem == nil || mem.common.Copied:
+		if mem != nil {
+			mem.common.Shared = true
+		}
+		if n > 2 && cap(t.Partitions) == 0 { // a new topic is probably like the two before it
+			room = encode.Make[ResponsePartitionData](min(len(x.Topics[n-2].Partitions), len(x.Topics[n-3].Partitions)))
+		} else {
+			room = encode.Grow(nil, t.Partitions)
+		}
+	case mem.topics.IsHuge() && !mem.common.Parsed && t != &x.Topics[n-1]:
+		room = encode.Grow(nil, t.Partitions)
+	default:
+		room = encode.Widen(&mem.slabResponsePartition, t.Partitions) // the usual case needs no call
+		if room == nil {
+			room = encode.Grow(&mem.slabResponsePartition, t.Partitions)
+		}
+		if mem.topics.Due(cap(room)/4, n) { // on average, half of the new half gets used
 			x.dropWaste(mem)
 		}
-	case n > 2 && len(t.Partitions) == 0: // a new topic is probably like the two before it
-		t.Partitions = encode.Make[ResponsePartitionData](min(len(x.Topics[n-2].Partitions), len(x.Topics[n-3].Partitions)))
-	default:
-		t.Partitions = encode.Grow(nil, t.Partitions)
 	}
-	if earlier {
-		t.markVacant()
-	}
+	return t.moveTo(room)
 }
 
 //go:noinline
@@ -296,29 +335,33 @@ func (x *ResponseData) addTopic() *ResponseTopicData {
 	return t
 }
 
-func (x *ResponseData) revisit(i int) *ResponseTopicData {
-	all := x.Topics
-	t := &all[i]
+func (x *ResponseData) canReuse(t *ResponseTopicData) bool {
 	n := len(t.Partitions)
 	spare := t.Partitions[n:cap(t.Partitions)]
-	if len(spare) == 0 || spare[0].Partition == encode.Vacant || i == len(all)-1 {
-		return t
+	if spare[min(encode.MaxRemoved(len(x.Topics), n), len(spare)-1)].Partition != encode.Vacant {
+		return false
 	}
-	free := len(all) <= encode.FewTopics || len(all) <= n && spare[len(spare)-1].Partition == encode.Vacant
-	for j := 0; free && j < len(all); j++ {
-		free = j == i || !encode.ShareMemory(spare, all[j].Partitions)
+	for i := range x.Topics {
+		if other := &x.Topics[i]; other != t && encode.ShareMemory(spare, other.Partitions) {
+			return false
+		}
 	}
-	if !free {
-		t.Partitions = t.Partitions[:n:n]
-	}
-	return t
+	return true
 }
 
-func (t *ResponseTopicData) markVacant() {
-	spare := t.Partitions[len(t.Partitions):cap(t.Partitions)]
-	for i := range spare {
-		spare[i].Partition = encode.Vacant
+func (t *ResponseTopicData) lengthen() *ResponsePartitionData {
+	n := len(t.Partitions)
+	t.Partitions = t.Partitions[:n+1]
+	return &t.Partitions[n]
+}
+
+func (t *ResponseTopicData) moveTo(room []ResponsePartitionData) *ResponsePartitionData {
+	all, n, vacant := room[:cap(room)], len(room), encode.Vacant
+	t.Partitions = all[:n+1]
+	for i := len(all) - 1; i > n; i-- {
+		all[i].Partition = vacant
 	}
+	return &all[n]
 }
 
 // ResponseTopicData is a ResponseTopic to write. Its zero value equals the result of

@@ -47,13 +47,14 @@ func NewRequestDirectoryData() RequestDirectoryData { return RequestDirectoryDat
 
 // AddPartition appends the result of [NewRequestPartitionData] to its topic. If x lacks
 // the topic, it appends a RequestTopicData first. The result is valid until the next
-// call. Rename or replace topics only after the last call. Like append, it can use the
-// spare capacity of an array that you assigned. For any topic but the last, it first
-// makes sure that no other topic has its partitions there.
+// call. Rename or replace topics only after the last call. It overwrites no partition of
+// another topic of x, and never writes to an array of partitions that you made. It adds
+// topics as append does.
 //
-// It allocates when an array is full, also after the message's Reset. To avoid that,
-// fill the arrays with arena.Append.
+// It allocates when an array is full or has partitions that you assigned, also after the
+// message's Reset. To avoid that, fill the arrays with arena.Append.
 func (x *RequestDirectoryData) AddPartition(id fastcodec.UUID, partition int32) *RequestPartitionData {
+	var p *RequestPartitionData
 	i := len(x.Topics) - 1
 	if i < 0 || x.Topics[i].TopicID != id {
 		if i++; i > 0 {
@@ -62,14 +63,17 @@ func (x *RequestDirectoryData) AddPartition(id fastcodec.UUID, partition int32) 
 		if i == len(x.Topics) {
 			x.Topics = append(x.Topics, NewRequestTopicData())
 			x.Topics[i].TopicID = id
-		} else if t := x.revisit(i); len(t.Partitions) == cap(t.Partitions) {
-			t.Partitions = encode.Grow(nil, t.Partitions)
-			t.markVacant()
+			x.Topics[i].Partitions = []RequestPartitionData{{Partition: encode.Vacant}}[:0]
 		}
 	}
 	t := &x.Topics[i]
-	t.Partitions = append(t.Partitions, NewRequestPartitionData())
-	p := &t.Partitions[len(t.Partitions)-1]
+	if all, i := t.Partitions[:cap(t.Partitions)], len(t.Partitions); i < len(all) && all[i].Partition == encode.Vacant {
+		t.Partitions = t.Partitions[:i+1]
+		p = &all[i]
+	} else {
+		p = x.grow(t)
+	}
+	*p = RequestPartitionData{}
 	p.Partition = partition
 	return p
 }
@@ -94,29 +98,40 @@ func (x *RequestDirectoryData) findTopic(id fastcodec.UUID) int {
 	return len(all)
 }
 
-func (x *RequestDirectoryData) revisit(i int) *RequestTopicData {
-	all := x.Topics
-	t := &all[i]
-	n := len(t.Partitions)
-	spare := t.Partitions[n:cap(t.Partitions)]
-	if len(spare) == 0 || spare[0].Partition == encode.Vacant || i == len(all)-1 {
-		return t
+func (x *RequestDirectoryData) grow(t *RequestTopicData) *RequestPartitionData {
+	if len(t.Partitions) < cap(t.Partitions) && x.canReuse(t) {
+		return t.lengthen()
 	}
-	free := len(all) <= encode.FewTopics || len(all) <= n && spare[len(spare)-1].Partition == encode.Vacant
-	for j := 0; free && j < len(all); j++ {
-		free = j == i || !encode.ShareMemory(spare, all[j].Partitions)
-	}
-	if !free {
-		t.Partitions = t.Partitions[:n:n]
-	}
-	return t
+	return t.moveTo(encode.Grow(nil, t.Partitions))
 }
 
-func (t *RequestTopicData) markVacant() {
-	spare := t.Partitions[len(t.Partitions):cap(t.Partitions)]
-	for i := range spare {
-		spare[i].Partition = encode.Vacant
+func (x *RequestDirectoryData) canReuse(t *RequestTopicData) bool {
+	n := len(t.Partitions)
+	spare := t.Partitions[n:cap(t.Partitions)]
+	if spare[min(encode.MaxRemoved(len(x.Topics), n), len(spare)-1)].Partition != encode.Vacant {
+		return false
 	}
+	for i := range x.Topics {
+		if other := &x.Topics[i]; other != t && encode.ShareMemory(spare, other.Partitions) {
+			return false
+		}
+	}
+	return true
+}
+
+func (t *RequestTopicData) lengthen() *RequestPartitionData {
+	n := len(t.Partitions)
+	t.Partitions = t.Partitions[:n+1]
+	return &t.Partitions[n]
+}
+
+func (t *RequestTopicData) moveTo(room []RequestPartitionData) *RequestPartitionData {
+	all, n, vacant := room[:cap(room)], len(room), encode.Vacant
+	t.Partitions = all[:n+1]
+	for i := len(all) - 1; i > n; i-- {
+		all[i].Partition = vacant
+	}
+	return &all[n]
 }
 
 // RequestTopicData is a RequestTopic to write. Its zero value equals the result of

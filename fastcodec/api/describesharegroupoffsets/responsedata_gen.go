@@ -51,13 +51,14 @@ func NewResponseGroupData() ResponseGroupData { return ResponseGroupData{} }
 // AddPartition appends the result of [NewResponsePartitionData] to its topic. If x lacks
 // the topic, it appends a ResponseTopicData first. The result is valid until the next
 // call. It keeps the slice topic, so leave that unchanged until x is written. Rename or
-// replace topics only after the last call. Like append, it can use the spare capacity of
-// an array that you assigned. For any topic but the last, it first makes sure that no
-// other topic has its partitions there.
+// replace topics only after the last call. It overwrites no partition of another topic
+// of x, and never writes to an array of partitions that you made. It adds topics as
+// append does.
 //
-// It allocates when an array is full, also after the message's Reset. To avoid that,
-// fill the arrays with arena.Append.
+// It allocates when an array is full or has partitions that you assigned, also after the
+// message's Reset. To avoid that, fill the arrays with arena.Append.
 func (x *ResponseGroupData) AddPartition(topic []byte, id fastcodec.UUID, partition int32) *ResponsePartitionData {
+	var p *ResponsePartitionData
 	i := len(x.Topics) - 1
 	if i < 0 || !encode.Equal(x.Topics[i].Topic, topic) || x.Topics[i].TopicID != id {
 		if i++; i > 0 {
@@ -66,14 +67,18 @@ func (x *ResponseGroupData) AddPartition(topic []byte, id fastcodec.UUID, partit
 		if i == len(x.Topics) {
 			x.Topics = append(x.Topics, NewResponseTopicData())
 			x.Topics[i].Topic, x.Topics[i].TopicID = topic, id
-		} else if t := x.revisit(i); len(t.Partitions) == cap(t.Partitions) {
-			t.Partitions = encode.Grow(nil, t.Partitions)
-			t.markVacant()
+			x.Topics[i].Partitions = []ResponsePartitionData{{Partition: encode.Vacant}}[:0]
 		}
 	}
 	t := &x.Topics[i]
-	t.Partitions = append(t.Partitions, NewResponsePartitionData())
-	p := &t.Partitions[len(t.Partitions)-1]
+	if all, i := t.Partitions[:cap(t.Partitions)], len(t.Partitions); i < len(all) && all[i].Partition == encode.Vacant {
+		t.Partitions = t.Partitions[:i+1]
+		p = &all[i]
+	} else {
+		p = x.grow(t)
+	}
+	*p = ResponsePartitionData{}
+	p.Lag = -1
 	p.Partition = partition
 	return p
 }
@@ -115,29 +120,40 @@ func (x *ResponseGroupData) findTopic(topic []byte, id fastcodec.UUID) int {
 	return len(all)
 }
 
-func (x *ResponseGroupData) revisit(i int) *ResponseTopicData {
-	all := x.Topics
-	t := &all[i]
-	n := len(t.Partitions)
-	spare := t.Partitions[n:cap(t.Partitions)]
-	if len(spare) == 0 || spare[0].Partition == encode.Vacant || i == len(all)-1 {
-		return t
+func (x *ResponseGroupData) grow(t *ResponseTopicData) *ResponsePartitionData {
+	if len(t.Partitions) < cap(t.Partitions) && x.canReuse(t) {
+		return t.lengthen()
 	}
-	free := len(all) <= encode.FewTopics || len(all) <= n && spare[len(spare)-1].Partition == encode.Vacant
-	for j := 0; free && j < len(all); j++ {
-		free = j == i || !encode.ShareMemory(spare, all[j].Partitions)
-	}
-	if !free {
-		t.Partitions = t.Partitions[:n:n]
-	}
-	return t
+	return t.moveTo(encode.Grow(nil, t.Partitions))
 }
 
-func (t *ResponseTopicData) markVacant() {
-	spare := t.Partitions[len(t.Partitions):cap(t.Partitions)]
-	for i := range spare {
-		spare[i].Partition = encode.Vacant
+func (x *ResponseGroupData) canReuse(t *ResponseTopicData) bool {
+	n := len(t.Partitions)
+	spare := t.Partitions[n:cap(t.Partitions)]
+	if spare[min(encode.MaxRemoved(len(x.Topics), n), len(spare)-1)].Partition != encode.Vacant {
+		return false
 	}
+	for i := range x.Topics {
+		if other := &x.Topics[i]; other != t && encode.ShareMemory(spare, other.Partitions) {
+			return false
+		}
+	}
+	return true
+}
+
+func (t *ResponseTopicData) lengthen() *ResponsePartitionData {
+	n := len(t.Partitions)
+	t.Partitions = t.Partitions[:n+1]
+	return &t.Partitions[n]
+}
+
+func (t *ResponseTopicData) moveTo(room []ResponsePartitionData) *ResponsePartitionData {
+	all, n, vacant := room[:cap(room)], len(room), encode.Vacant
+	t.Partitions = all[:n+1]
+	for i := len(all) - 1; i > n; i-- {
+		all[i].Partition = vacant
+	}
+	return &all[n]
 }
 
 // ResponseTopicData is a ResponseTopic to write. Its zero value equals the result of
