@@ -22,7 +22,7 @@ var readmeRows = []readmeRow{
 	{"answer ListGroups v4 with the library's structs", "Answer", "ListGroups v4, structs", "tuned kmsg"},
 	{"re-encode captured bodies of 0 to 15 bytes", "Edit", "bodies of 0 to 15 bytes", "reused kmsg"},
 	{"build a Heartbeat request with the library's structs", "Request", "Heartbeat, structs", "tuned kmsg"},
-	{"build a Heartbeat request with a local struct", "Request", "Heartbeat, local struct", "tuned kmsg"},
+	{"build a Heartbeat request with a library struct on the stack", "Request", "Heartbeat, local struct", "tuned kmsg"},
 	{"build a Produce request with a generated writer", "Request", "Produce, generated writer", "tuned kmsg"},
 }
 
