@@ -51,8 +51,14 @@ func NewResponseDirectoryData() ResponseDirectoryData { return ResponseDirectory
 // another topic of x, and never writes to an array of partitions that you made. It adds
 // topics as append does.
 //
-// It allocates when an array is full or has partitions that you assigned, also after the
+// It allocates when an array is full or is one that you assigned, also after the
 // message's Reset. To avoid that, fill the arrays with arena.Append.
+//
+// If you shorten an array that AddPartition has made, the next call can reuse the
+// removed element, as append does. So clip the array if you have given its end to
+// another struct. That call must read all topics of x, or move the array, which is slow
+// among thousands of topics: decide before you add a partition, rather than remove it
+// again.
 func (x *ResponseDirectoryData) AddPartition(id fastcodec.UUID, partition int32) *ResponsePartitionData {
 	var p *ResponsePartitionData
 	i := len(x.Topics) - 1

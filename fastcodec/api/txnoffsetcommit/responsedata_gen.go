@@ -40,8 +40,13 @@ func NewResponseData() ResponseData { return ResponseData{} }
 //
 // After Reset, BorrowTo or AddPartitionOf, it reuses the memory of x. In a new struct or
 // after CopyTo, it allocates arrays that you may keep. In a message of more than about
-// 50,000 partitions, adding to a topic that isn't the last can allocate too. Above 32
-// topics, so can adding and removing many partitions in turn.
+// 50,000 partitions, adding to a topic that isn't the last can allocate too.
+//
+// If you shorten an array that AddPartition has made, the next call can reuse the
+// removed element, as append does. So clip the array if you have given its end to
+// another struct. That call must read all topics of x, or move the array, which is slow
+// among thousands of topics: decide before you add a partition, rather than remove it
+// again.
 func (x *ResponseData) AddPartition(topic []byte, id fastcodec.UUID, partition int32) *ResponsePartitionData {
 	var p *ResponsePartitionData
 	if n := len(x.Topics); n == 0 {
