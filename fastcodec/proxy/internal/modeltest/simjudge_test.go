@@ -57,8 +57,17 @@ func (c *simClient) checkLoss(conn *simConn) {
 	c.fault("%s of broker %d has lost its connection of %v at %v", c.user, c.broker, conn.ready, conn.ended)
 }
 
+// startsAtTheLimit reports whether the clients themselves can fill MaxConnections now. At the start, all close their
+// bootstrap connection and open another in the same instant, so the Server may still count both.
+func (c *simClient) startsAtTheLimit() bool {
+	return c.now() == 0 && c.fewConnections && !c.direct && 2*len(c.clients) > c.fewPlaces()
+}
+
 // checkRefusal checks that an event explains why an attempt to connect has failed.
 func (c *simClient) checkRefusal(began time.Duration, err error) {
+	if c.startsAtTheLimit() {
+		return
+	}
 	for _, e := range c.events {
 		if e.from <= c.now() && began <= e.to+e.aftermath() && (e.stopsProxy() || c.isDisconnectedBy(e) || c.needsBrokerOf(e)) {
 			return
