@@ -63,9 +63,9 @@ func NewResponseData() ResponseData {
 //
 // If you shorten an array that AddPartition has made, the next call can reuse the
 // removed element, as append does. So clip the array if you have given its end to
-// another struct. That call must read all topics of x, or move the array, which is slow
-// among thousands of topics: decide before you add a partition, rather than remove it
-// again.
+// another struct. A call after a removal must also read all topics of x, or move the
+// array. That is slow among thousands of topics, so decide before you add a partition,
+// rather than remove it again.
 func (x *ResponseData) AddPartition(topic []byte, id fastcodec.UUID, partition int32) *ResponsePartitionData {
 	var p *ResponsePartitionData
 	if n := len(x.Topics); n == 0 {

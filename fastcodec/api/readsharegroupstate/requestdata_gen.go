@@ -40,9 +40,9 @@ func NewRequestData() RequestData { return RequestData{} }
 //
 // If you shorten an array that AddPartition has made, the next call can reuse the
 // removed element, as append does. So clip the array if you have given its end to
-// another struct. That call must read all topics of x, or move the array, which is slow
-// among thousands of topics: decide before you add a partition, rather than remove it
-// again.
+// another struct. A call after a removal must also read all topics of x, or move the
+// array. That is slow among thousands of topics, so decide before you add a partition,
+// rather than remove it again.
 func (x *RequestData) AddPartition(id fastcodec.UUID, partition int32) *RequestPartitionData {
 	var p *RequestPartitionData
 	if n := len(x.Topics); n == 0 {
