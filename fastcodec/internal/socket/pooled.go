@@ -9,9 +9,6 @@ import (
 
 // Pooled is [Memory] without a budget. It never waits. The zero value is ready for use.
 type Pooled struct {
-	// Moves counts the calls of Progress. Any goroutine may read it.
-	Moves atomic.Uint32
-
 	wait   []byte
 	inputs []*pool.Block // two while a frame moves to a larger one, the older first
 }
@@ -58,8 +55,6 @@ func (p *Pooled) Put([]byte) {
 	p.inputs = slices.Delete(p.inputs, 0, 1)
 }
 
-func (p *Pooled) Progress(int) { p.Moves.Add(1) }
-
 func (*Pooled) Stranger() bool { return false }
 func (*Pooled) Capacity() int  { return MediumBuffer }
 
@@ -69,6 +64,7 @@ func (*Pooled) Reserves() bool { return true }
 // Only a budget needs these.
 
 func (*Pooled) Settle(_, _ []byte) {}
+func (*Pooled) Progress(int)       {}
 func (*Pooled) Trim()              {}
 func (*Pooled) CountBuffer(int)    {}
 func (*Pooled) ExemptBuffer()      {}
