@@ -122,7 +122,7 @@ func TestPortStaysOpen(t *testing.T) {
 		"Metadata has no broker":  func(f *fleet) int { return f.outage(proxy.ServerOptions{}, 2) },
 		"AnyPorts":                func(f *fleet) int { return f.outage(proxy.ServerOptions{Ports: proxy.AnyPorts}, 2, 1) },
 		"ListenFunc":              func(f *fleet) int { return f.outage(proxy.ServerOptions{ListenFunc: f.network.Listen}, 2, 1) },
-		"ephemeral port": func(f *fleet) int {
+		"ephemeral port without a hold": func(f *fleet) int {
 			return f.outage(proxy.ServerOptions{Ports: proxy.PortRange{Low: 32766, High: 32770}}, 2, 1)
 		},
 		"the broker answers again": func(f *fleet) int {
