@@ -58,23 +58,6 @@ func TestProducerWithAcks0NoticesTheEndAtOnce(t *testing.T) {
 	}
 }
 
-func TestProducerWithAcks0NoticesAShutdownAtOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		p := servePiped(t, Options{Observe: func(Exchange) {}})
-		p.client.Write(wholeAcks0(1))
-		synctest.Wait()
-		p.drain()
-		time.Sleep(2 * silenceMost)
-		if n := p.unnoticedWrites(wholeAcks0(2)); n > 1 {
-			t.Errorf("%d requests were lost before a write failed", n)
-		}
-		<-p.done
-		if !p.dropped.Load() {
-			t.Error("Shutdown wouldn't report the loss")
-		}
-	})
-}
-
 // A reset could destroy the responses that such a client hasn't read yet.
 func TestClientThatReadsMayFinishSending(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

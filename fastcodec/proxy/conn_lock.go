@@ -19,6 +19,8 @@ type longLock struct {
 
 func (l *longLock) TryLock() bool { return l.locked.CompareAndSwap(false, true) }
 
+func (l *longLock) isLocked() bool { return l.locked.Load() }
+
 func (l *longLock) Lock() {
 	if !l.locked.CompareAndSwap(false, true) {
 		l.wait()

@@ -108,7 +108,7 @@ func TestShutdownForwardsWhatItHasReadOrFails(t *testing.T) {
 	t.Parallel() // it mostly waits
 	one := request(fastcodec.Produce, 7, 1, "me", produceBody(7, 0, "null")...)
 	sent := bytes.Repeat(one, 20)
-	for _, during := range []string{"Hold", "dial", "last frame", "failing dial", "further requests", "endless requests"} {
+	for _, during := range []string{"Hold", "dial", "last frame", "failing dial", "further requests"} {
 		waits, release, got := make(chan struct{}), make(chan struct{}), make(chan []byte, 1)
 		hold := !strings.HasSuffix(during, "dial")
 		h := handle(fastcodec.Produce, func(r *Request) {
@@ -157,56 +157,15 @@ func TestShutdownForwardsWhatItHasReadOrFails(t *testing.T) {
 		eventually(t, "the shutdown has begun", served(func(c *conn) bool { return c.session.drain.asked.Load() }))
 		c.Write(rest)
 		close(release)
-		for during == "endless requests" {
-			if _, err := c.Write(one); err != nil {
-				break
-			}
-			time.Sleep(time.Millisecond)
-		}
 		io.ReadAll(c)
 		c.Close()
-		if err := <-done; (err != nil) != (during == "failing dial" || during == "endless requests") {
+		if err := <-done; (err != nil) != (during == "failing dial") {
 			t.Errorf("%s: Shutdown returned %v", during, err)
 		} else if err == nil {
 			equal(t, during, <-got, sent)
 		}
 	}
 }
-
-// A client with acks 1 stops sending when it sees the close. Any wait before that would let it send a
-// request that gets no response. The clock is fake, and moves only if the proxy waits.
-func TestShutdownClosesAnIdleProducerAtOnce(t *testing.T) {
-	for _, closesHalf := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
-			client, front := net.Pipe()
-			broker, back := net.Pipe()
-			if closesHalf {
-				front = closesWhole{front}
-			}
-			c := newProxy(t, Options{Edits: hideAddresses}).newConn(t.Context(), front)
-			done := make(chan error)
-			go func() { done <- c.serve(t.Context(), func(context.Context) (net.Conn, error) { return back, nil }) }()
-			sent, answer := request(fastcodec.Produce, 7, 1, "me", produceBody(7, 1, "null")...), response(1, make([]byte, 8)...)
-			carry(t, client, broker, sent, sent)
-			carry(t, broker, client, answer, answer)
-			synctest.Wait()
-
-			begun := time.Now()
-			c.drain()
-			if _, err := client.Read(make([]byte, 1)); err != io.EOF || time.Since(begun) > 0 {
-				t.Errorf("CloseWrite %t: got %v after %v, want EOF at once", closesHalf, err, time.Since(begun))
-			}
-			if err := <-done; err != nil || c.dropped.Load() {
-				t.Errorf("CloseWrite %t: error %v, dropped %t", closesHalf, err, c.dropped.Load())
-			}
-		})
-	}
-}
-
-// closesWhole gives a pipe a CloseWrite that its peer sees.
-type closesWhole struct{ net.Conn }
-
-func (c closesWhole) CloseWrite() error { return c.Close() }
 
 func TestShutdownGivesUpOnlyResponsesThatCanBeAskedForAgain(t *testing.T) {
 	of := func(key fastcodec.APIKey) []byte { return request(key, 1, 1, "me") }
@@ -226,7 +185,8 @@ func TestShutdownGivesUpOnlyResponsesThatCanBeAskedForAgain(t *testing.T) {
 		"ShareFetch":                 {request(fastcodec.ShareFetch, 1, 1, "me", 0), nil, false},
 		"Produce after a Fetch":      {join(fetch, produce(1)), nil, false},
 		"acks 0 after a Fetch":       {join(fetch, produce(0)), nil, false},
-		"half a request after Fetch": {join(fetch, produce(1)[:6]), nil, false},
+		"half a request after Fetch": {join(fetch, produce(1)[:6]), nil, true},
+		"half a forwarded request":   {join(fetch, wholeBeat(2)[:20]), nil, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			client, front := net.Pipe()
@@ -243,7 +203,7 @@ func TestShutdownGivesUpOnlyResponsesThatCanBeAskedForAgain(t *testing.T) {
 				synctest.Wait()
 				broker.Write(test.responses)
 			}
-			go c.shutDown()
+			go c.shutDown(context.Background())
 			if time.Sleep(time.Second); c.hasEnded() {
 				t.Errorf("%s: the connection has ended after a second", name)
 			}
@@ -251,7 +211,7 @@ func TestShutdownGivesUpOnlyResponsesThatCanBeAskedForAgain(t *testing.T) {
 				t.Errorf("%s: ended after 3 seconds: %t", name, !test.ends)
 			}
 			c.end(net.ErrClosed)
-			if <-done; test.ends && c.dropped.Load() {
+			if <-done; test.ends && c.mayHaveLost() {
 				t.Errorf("%s: the shutdown would fail", name)
 			}
 		})

@@ -33,13 +33,15 @@ type simConn struct {
 	attempts      []*attempt
 	halfClosed    time.Duration // when the client closed its side, or 0
 	timedOut      bool          // the client has given up waiting for a response
-	lastWrite     time.Time     // when it returned
 }
 
-func (c *simConn) Write(p []byte) (int, error) {
-	n, err := c.Conn.Write(p)
-	c.lastWrite = time.Now()
-	return n, err
+func (c *simConn) hasEnded() bool {
+	select {
+	case <-c.done:
+		return true
+	default:
+		return false
+	}
 }
 
 // backoff is the time between a failure and the next connection.
@@ -61,13 +63,11 @@ func (c *simClient) drop() {
 // connect reports whether the client has a connection before the simulation ends.
 func (c *simClient) connect() bool {
 	if c.conn != nil {
-		select {
-		case <-c.conn.done:
-			c.drop()
-		default:
+		if !c.conn.hasEnded() {
 			c.checkNotDisconnected()
 			return true
 		}
+		c.drop()
 	}
 	began := c.now()
 	refused := began // or later, when a dial last failed

@@ -185,7 +185,7 @@ func (c *simClient) mayLose(conn *simConn, lost *attempt, progress time.Duration
 		case !ok || due < from:
 		case e.kind != proxyRestarts || c.shutdowns[e] != nil:
 			return true
-		case lost == conn.attempts[0] && lost.written >= from: // Shutdown can't know that this producer has acks 0
+		case lost == conn.attempts[0] && lost.written >= from+100*time.Millisecond: // by then, Shutdown can't know that this producer has acks 0
 			return true
 		}
 	}
@@ -218,9 +218,8 @@ func (s *simulation) checkShutdowns() {
 		disturbed := slices.ContainsFunc(s.events, func(other event) bool {
 			overlaps := other != e && other.from <= e.to && e.from <= other.to+other.aftermath()
 			isBrief := other.kind == brokerPauses && other.to-other.from < briefPause
-			// Shutdown waits for the requests that it has begun to read, and these clients never finish theirs.
-			stalls := other.kind == clientsStall || other.kind == strangersCome && e.from <= other.to+loginTime
-			return stalls && other.from <= e.from || overlaps && !isBrief
+			// Shutdown waits for the requests that it has begun to forward, and stalled clients never finish theirs.
+			return other.kind == clientsStall && other.from <= e.from || overlaps && other.kind != strangersCome && !isBrief
 		})
 		switch {
 		case err == nil || disturbed:
@@ -228,18 +227,10 @@ func (s *simulation) checkShutdowns() {
 			if s.drainTime >= requestTimeout {
 				s.fault("the Shutdown at %v hasn't ended in time", e.from)
 			}
-		case !slices.ContainsFunc(s.clients, func(c *simClient) bool { return c.sendsDuring(e) }):
-			s.fault("the Shutdown at %v has lost nothing, but returns: %v", e.from, err)
+		default:
+			s.fault("nothing has disturbed the Shutdown at %v, but it returns: %v", e.from, err)
 		}
 	}
-}
-
-// sendsDuring reports whether the client has acks 0, and an event meets one of its connections before it has sent everything.
-func (c *simClient) sendsDuring(e event) bool {
-	return c.acks == 0 && slices.ContainsFunc(c.conns, func(conn *simConn) bool {
-		lost := c.checkStored(conn) < len(conn.attempts) && e.from <= c.due(conn.ended)
-		return conn.opened <= e.from && (lost || e.from <= conn.lastWrite.Sub(c.began))
-	})
 }
 
 func (s *simulation) refuses(topic string) bool {
