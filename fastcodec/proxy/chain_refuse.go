@@ -133,7 +133,7 @@ func (r *Request) RefusePartition(topic string, partition int32, code fastcodec.
 		panic(fmt.Sprintf("proxy: RefusePartition of a %v request", r.Key()))
 	}
 	if topic == "" && !r.unnamed {
-		r.missedNames(r.noteUnnamed)
+		r.parsed.Missed(r.noteUnnamed)
 	}
 	if topic == "" && !r.unnamed && has(r.Key(), false, r.Version(), layout.EntityTopicID) {
 		r.Close(errNoTopic) // the function has parsed the message by itself, and would refuse nothing

@@ -83,6 +83,11 @@ func (m *Response) UnknownTags() fastcodec.Tags { return m.c.Tags(m.s[3], 0) }
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (m *Response) MessageName() string { return "DescribeTopicPartitionsResponse" }
 
+// MessageKind returns the message's API, and whether it is a response. m may be nil.
+func (m *Response) MessageKind() (key fastcodec.APIKey, response bool) {
+	return fastcodec.DescribeTopicPartitions, true
+}
+
 // Version returns the version of the last Parse.
 func (m *Response) Version() int16 { return m.c.Version }
 

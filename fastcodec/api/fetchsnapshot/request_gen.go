@@ -92,6 +92,11 @@ func (m *Request) UnknownTags() fastcodec.Tags { return m.c.Tags(m.s[2], 1) }
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (m *Request) MessageName() string { return "FetchSnapshotRequest" }
 
+// MessageKind returns the message's API, and whether it is a response. m may be nil.
+func (m *Request) MessageKind() (key fastcodec.APIKey, response bool) {
+	return fastcodec.FetchSnapshot, false
+}
+
 // Version returns the version of the last Parse.
 func (m *Request) Version() int16 { return m.c.Version }
 

@@ -64,6 +64,11 @@ func (m *Request) UnknownTags() fastcodec.Tags { return m.c.TagsSince(1, m.s[2]+
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (m *Request) MessageName() string { return "IncrementalAlterConfigsRequest" }
 
+// MessageKind returns the message's API, and whether it is a response. m may be nil.
+func (m *Request) MessageKind() (key fastcodec.APIKey, response bool) {
+	return fastcodec.IncrementalAlterConfigs, false
+}
+
 // Version returns the version of the last Parse.
 func (m *Request) Version() int16 { return m.c.Version }
 

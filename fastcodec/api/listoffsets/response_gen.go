@@ -82,6 +82,11 @@ func (m *Response) UnknownTags() fastcodec.Tags { return m.c.TagsSince(6, m.s[2]
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (m *Response) MessageName() string { return "ListOffsetsResponse" }
 
+// MessageKind returns the message's API, and whether it is a response. m may be nil.
+func (m *Response) MessageKind() (key fastcodec.APIKey, response bool) {
+	return fastcodec.ListOffsets, true
+}
+
 // Version returns the version of the last Parse.
 func (m *Response) Version() int16 { return m.c.Version }
 

@@ -122,6 +122,11 @@ func (m *Request) UnknownTags() fastcodec.Tags { return m.c.TagsSince(8, m.s[8],
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (m *Request) MessageName() string { return "OffsetCommitRequest" }
 
+// MessageKind returns the message's API, and whether it is a response. m may be nil.
+func (m *Request) MessageKind() (key fastcodec.APIKey, response bool) {
+	return fastcodec.OffsetCommit, false
+}
+
 // Version returns the version of the last Parse.
 func (m *Request) Version() int16 { return m.c.Version }
 
@@ -150,8 +155,9 @@ type RequestTopic struct {
 }
 
 // Topic is the name of the topic. Kafka's Name, up to version 9. Later versions have
-// only the topic's id. Parse of a proxy.Request or proxy.Response fills in the name.
-// After the view's own Parse, it is empty: look it up with [fastcodec.TopicNames].
+// only the topic's id. View, Edit and Parse of package proxy fill in the name, and so do
+// those of a relay.Link with Names. After the view's own Parse, it is empty: look it up
+// with [fastcodec.TopicNames].
 func (v RequestTopic) Topic() []byte {
 	if view.Debug {
 		_ = view.Of(v.m)
@@ -225,8 +231,9 @@ type RequestPartition struct {
 }
 
 // Topic is the name of the topic. Kafka's Name, up to version 9. Later versions have
-// only the topic's id. Parse of a proxy.Request or proxy.Response fills in the name.
-// After the view's own Parse, it is empty: look it up with [fastcodec.TopicNames].
+// only the topic's id. View, Edit and Parse of package proxy fill in the name, and so do
+// those of a relay.Link with Names. After the view's own Parse, it is empty: look it up
+// with [fastcodec.TopicNames].
 func (v RequestPartition) Topic() []byte { return RequestTopic{m: v.m, s: v.topic}.Topic() }
 
 // TopicID is the UUID of the topic; a topic that is deleted and created again receives a

@@ -75,6 +75,11 @@ func (m *Response) UnknownTags() fastcodec.Tags { return m.c.TagsSince(1, m.s[2]
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (m *Response) MessageName() string { return "WriteTxnMarkersResponse" }
 
+// MessageKind returns the message's API, and whether it is a response. m may be nil.
+func (m *Response) MessageKind() (key fastcodec.APIKey, response bool) {
+	return fastcodec.WriteTxnMarkers, true
+}
+
 // Version returns the version of the last Parse.
 func (m *Response) Version() int16 { return m.c.Version }
 

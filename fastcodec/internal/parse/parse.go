@@ -1,4 +1,4 @@
-// Package parse implements the Parse methods of the requests and responses of packages proxy and relay.
+// Package parse reads the bodies of the requests and responses of packages proxy and relay.
 package parse
 
 import (
