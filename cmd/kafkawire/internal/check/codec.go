@@ -4,6 +4,7 @@ package check
 
 import (
 	"cmp"
+	"errors"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/all"
@@ -25,6 +26,19 @@ func split(f *capture.Frame) (p parts, err error) {
 		p.parseHeader()
 	}
 	return p, cmp.Or(err, f.Fault)
+}
+
+// faultyPart returns the label for an error of split.
+func faultyPart(p *parts, err error) string {
+	_, rest, missing, sizeErr := capture.Cut(p.frame.Data)
+	_, malformed := errors.AsType[*fastcodec.Error](p.frame.Fault)
+	switch {
+	case sizeErr != nil || missing > 0 || len(rest) > 0:
+		return "frame"
+	case malformed && err == p.frame.Fault: // Split has accepted the header
+		return "body"
+	}
+	return "header"
 }
 
 // parseHeader parses a header that split has checked.
