@@ -28,7 +28,7 @@ func TestStoresOfKeytoolAndOpenSSLGetJavasVerdict(t *testing.T) {
 	for _, name := range servers {
 		config := &tls.Config{
 			Certificates: []tls.Certificate{must(tls.LoadX509KeyPair(name+".pem", name+".pem"))},
-			ClientCAs:    must(pemfile.Pool("", must(os.ReadFile("users.pem")))), ClientAuth: tls.VerifyClientCertIfGiven,
+			ClientCAs:    pemfile.Pool(must(pemfile.Certificates("", must(os.ReadFile("users.pem"))))), ClientAuth: tls.VerifyClientCertIfGiven,
 			CurvePreferences: []tls.CurveID{tls.X25519}, Time: later,
 		}
 		addresses[name] = brokertest.Listen(t, func(c net.Conn) {

@@ -9,7 +9,8 @@ import (
 	"crypto/x509"
 	"errors"
 	"slices"
-	"strings"
+
+	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/pemfile"
 )
 
 var (
@@ -22,6 +23,7 @@ type Store struct {
 	// Trusted has the certificates that are marked as trusted, and each encrypted key's own
 	// certificate. The rest of a key's chain isn't trusted.
 	Trusted []*x509.Certificate
+	Skipped pemfile.Skipped
 
 	keys   []tls.Certificate
 	keyErr error // a trust store works without its keys
@@ -53,18 +55,6 @@ func catchDamage(err *error) {
 	}
 }
 
-// appendCertificate skips a certificate whose curve Go lacks, since no handshake could use it.
-func appendCertificate(certs []*x509.Certificate, der []byte) ([]*x509.Certificate, error) {
-	cert, err := x509.ParseCertificate(der)
-	if err == nil {
-		return append(certs, cert), nil
-	}
-	if strings.Contains(err.Error(), "unsupported elliptic curve") {
-		return certs, nil
-	}
-	return certs, err
-}
-
 // addKey adds a key with its chain. The certificates may be in any order, twice, and among
 // unrelated ones. Java skips a key that isn't encrypted, so its certificate isn't trusted.
 func (s *Store) addKey(key crypto.PrivateKey, certs []*x509.Certificate, encrypted bool) {
@@ -74,7 +64,7 @@ func (s *Store) addKey(key crypto.PrivateKey, certs []*x509.Certificate, encrypt
 		return ok && signer != nil && public.Equal(signer.Public())
 	})
 	if i < 0 {
-		s.keyErr = errors.New("no certificate belongs to the private key")
+		s.keyErr = s.Skipped.Note(errors.New("no certificate belongs to the private key"))
 		return
 	}
 	pair := tls.Certificate{PrivateKey: key, Leaf: certs[i]}

@@ -178,20 +178,21 @@ func (s *Store) addBags(bags []item, certs []*x509.Certificate, password, keyPas
 		case !parses(bag.Value.Bytes, cert):
 			err = errStructure
 		case bag.attribute(oidTrusted) != "":
-			s.Trusted, err = appendCertificate(s.Trusted, cert.Bytes)
+			s.Trusted, err = s.Skipped.Append(s.Trusted, cert.Bytes)
 		case keyIDs[bag.attribute(oidKeyID)]:
 			delete(keyIDs, bag.attribute(oidKeyID))
-			s.Trusted, _ = appendCertificate(s.Trusted, cert.Bytes)
-			fallthrough
+			before := len(certs)
+			certs, err = s.Skipped.Append(certs, cert.Bytes)
+			s.Trusted = append(s.Trusted, certs[before:]...)
 		default:
-			certs, err = appendCertificate(certs, cert.Bytes)
+			certs, err = s.Skipped.Append(certs, cert.Bytes)
 		}
 		if err != nil {
 			return err
 		}
 	}
 	if certs = append(certs, s.Trusted...); len(certs) == 0 {
-		return errors.New("no certificate")
+		return s.Skipped.Note(errors.New("no certificate"))
 	}
 	for _, bag := range bags {
 		var key crypto.PrivateKey
@@ -222,18 +223,17 @@ func (s *Store) readLegacy(data []byte, bags []item, password string) (certs []*
 	marks := err != nil && strings.Contains(err.Error(), oidTrusted.String())
 	blocks, _ := legacy.ToPEM(data, password)
 	for _, b := range blocks {
-		if cert, err := x509.ParseCertificate(b.Bytes); err == nil {
-			certs = append(certs, cert)
-			if name := b.Headers["friendlyName"]; marks && name != "" && !strings.Contains(name, "=") {
-				s.Trusted = append(s.Trusted, cert)
-			}
+		before := len(certs)
+		certs, _ = s.Skipped.Append(certs, b.Bytes) // the block may be a key
+		if name := b.Headers["friendlyName"]; marks && name != "" && !strings.Contains(name, "=") {
+			s.Trusted = append(s.Trusted, certs[before:]...)
 		}
 	}
 	key, first, rest, err := pkcs12.DecodeChain(data, password) // knows more algorithms, but only one key
 	if err == nil {
 		s.addKey(key, slices.Insert(rest, 0, first), slices.ContainsFunc(bags, item.isEncryptedKey))
 	} else if certs == nil {
-		return nil, unreadable(err)
+		return nil, s.Skipped.Note(unreadable(err))
 	}
 	return certs, nil
 }

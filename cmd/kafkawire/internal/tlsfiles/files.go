@@ -28,7 +28,8 @@ type Files struct {
 	checked time.Time
 	stamps  string // of the files that current is from
 	current *tls.Config
-	failure string // why the files couldn't be read since then; "" if they could
+	skipped pemfile.Skipped // of the CAs of current
+	failure string          // why the files couldn't be read since then; "" if they could
 }
 
 // checkEvery is how often the files are looked at, at most.
@@ -72,6 +73,13 @@ func (f *Files) get() (*tls.Config, error) {
 		return nil, err
 	}
 	return f.current, nil
+}
+
+// explain adds the skipped CAs to the error of a handshake, if they may be its cause.
+func (f *Files) explain(err error) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.skipped.Explain(err)
 }
 
 // report logs which certificates are used from now on.
@@ -138,15 +146,18 @@ func (f *Files) read() (*tls.Config, error) {
 		config.Certificates = []tls.Certificate{pair}
 	}
 	if f.CA != "" {
-		certs, err := pemfile.Certificates(f.CA, contents[f.CA])
+		certs, skipped, err := pemfile.Authorities(f.CA, contents[f.CA])
 		if err != nil {
 			return nil, err
 		}
-		pool := x509.NewCertPool()
 		for _, c := range certs {
 			f.checkValidity(f.CA, c)
-			pool.AddCert(c)
 		}
+		for _, reason := range skipped {
+			f.Log.Warn("an unreadable CA is skipped", "file", f.CA, "certificate", reason)
+		}
+		f.skipped = skipped
+		pool := pemfile.Pool(certs)
 		config.RootCAs, config.ClientCAs, config.ClientAuth = pool, pool, tls.RequireAndVerifyClientCert
 	}
 	return config, nil

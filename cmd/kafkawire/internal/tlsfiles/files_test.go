@@ -85,3 +85,27 @@ func TestChangedFileIsReadAndItsFlawsAreLogged(t *testing.T) {
 		}
 	})
 }
+
+func TestUnreadableCAIsSkippedAndNamed(t *testing.T) {
+	broker, log := selfSigned(t, "broker")
+	stranger, _ := selfSigned(t, "stranger")
+	address := brokertest.Listen(t, func(c net.Conn) { tls.Server(c, broker.ServerConfig()).Handshake() })
+	for _, ca := range []*Files{broker, stranger} {
+		unreadable, err1 := os.ReadFile("../clientconfig/testdata/brainpool.pem")
+		readable, err2 := os.ReadFile(ca.Cert)
+		f := Files{CA: filepath.Join(t.TempDir(), "ca.pem"), Log: broker.Log}
+		if err := errors.Join(err1, err2, os.WriteFile(f.CA, append(readable, unreadable...), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		conn, err := f.Dial(t.Context(), "tcp", address)
+		if err == nil {
+			conn.Close()
+		}
+		if (err == nil) != (ca == broker) || err != nil && !strings.Contains(err.Error(), "Example Brainpool Root") {
+			t.Errorf("right CA %t: %v", ca == broker, err)
+		}
+	}
+	if n := strings.Count(log.String(), "Example Brainpool Root"); n != 2 {
+		t.Errorf("%d warnings, want one per file:\n%s", n, log)
+	}
+}
