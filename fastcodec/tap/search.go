@@ -34,7 +34,7 @@ const (
 	trailingMost = 16
 	// To find a frame, bytes are read again and again. So that hostile bytes take a time that is
 	// proportional to their number, budgetPerByte bytes may be read for each that was passed
-	// in, and budgetFree more. Bodies up to budgetSmall are read in any case, and so are the
+	// in, and budgetFree more. Frames up to budgetSmall are read in any case, and so are the
 	// last budgetTail bytes.
 	budgetPerByte = 16
 	budgetFree    = 1 << 20
@@ -42,12 +42,18 @@ const (
 	budgetTail    = 4 << 10
 )
 
-// read returns the number of trailing bytes of a body, or -1 if it can't be read.
-func (t *Tap) read(key fastcodec.APIKey, response bool, version int16, body []byte) int {
-	if t.budget <= -budgetFree && len(body) > budgetSmall {
-		return -1
+// afford charges a payload to the budget, and reports whether it may be read. That includes its header,
+// whose tagged fields can fill all of it.
+func (t *Tap) afford(payload []byte) bool {
+	if t.budget <= -budgetFree && len(payload) > budgetSmall {
+		return false
 	}
-	t.budget = max(t.budget-int64(len(body)), -budgetFree)
+	t.budget = max(t.budget-int64(len(payload)), -budgetFree)
+	return true
+}
+
+// read returns the number of trailing bytes of a body, or -1 if it can't be read.
+func read(key fastcodec.APIKey, response bool, version int16, body []byte) int {
 	m, err := layout.For(key, response, version)
 	if err != nil {
 		return -1
@@ -76,7 +82,11 @@ func (t *Tap) requestAt(b []byte) (end int, g guess) {
 	if !known && !t.asked && key != fastcodec.APIVersions {
 		return 0, noFrame
 	}
-	if n := int(int16(binary.BigEndian.Uint16(payload[requestFixed:]))); key != fastcodec.ControlledShutdown && frameFixed+n > len(b) {
+	n := int(int16(binary.BigEndian.Uint16(payload[requestFixed:])))
+	if !known && !t.client.synced && n > lookMost {
+		return 0, noFrame // at each byte, text resembles a request of an unknown API with a client id of 8 KiB or more
+	}
+	if key != fastcodec.ControlledShutdown && frameFixed+n > len(b) {
 		if frameFixed+n > end {
 			return 0, noFrame
 		}
@@ -88,6 +98,9 @@ func (t *Tap) requestAt(b []byte) (end int, g guess) {
 	if len(b) < end {
 		return end, partly
 	}
+	if known && !t.afford(payload) {
+		return 0, noFrame
+	}
 	_, body, err := fastcodec.ParseRequest(payload)
 	if err != nil {
 		return 0, noFrame
@@ -98,7 +111,7 @@ func (t *Tap) requestAt(b []byte) (end int, g guess) {
 	if !known {
 		return end, likely
 	}
-	switch trailing := t.read(key, false, version, body); {
+	switch trailing := read(key, false, version, body); {
 	case trailing < 0 || trailing > trailingMost && !t.client.synced:
 		return 0, noFrame
 	case trailing > 0 || !isText(id):
@@ -182,6 +195,9 @@ const triesMost = 4
 // trailing returns the number of trailing bytes of the response to a request, or -1 if payload
 // can't be that. Both have the same correlation id.
 func (t *Tap) trailing(e *entry, payload []byte) int {
+	if !t.afford(payload) {
+		return -1
+	}
 	key, version := e.key(), e.version()
 	_, body, err := fastcodec.ParseResponse(payload, key, version)
 	if err != nil {
@@ -190,7 +206,7 @@ func (t *Tap) trailing(e *entry, payload []byte) int {
 	if version = fallback.BodyVersion(key, version, body); !key.HasVersion(version) {
 		return len(body) // nobody can tell
 	}
-	return t.read(key, true, version, body)
+	return read(key, true, version, body)
 }
 
 // continues reports whether a response with a correlation id can be the next of a chain, or of
