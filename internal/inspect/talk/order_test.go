@@ -1,12 +1,15 @@
 package talk_test
 
 import (
+	"bufio"
+	"bytes"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/internal/inspect/talk"
 	"github.com/kafkawire/kafkawire/internal/inspect/talk/talktest"
 )
 
@@ -64,7 +67,7 @@ func TestSegmentsWaitForAnEarlierOneForTwoSeconds(t *testing.T) {
 	s.goOn(3 * time.Second)
 	s.dial("10.0.0.2:9092")
 	s.exchange(askVersions, versions())
-	expect(t, "gap", transcript(written(t, &s.Capture)), "Produce|Produce|ApiVersions|lacks 26 bytes|came late")
+	expect(t, "gap", transcript(written(t, &s.Capture)), "Produce|Produce|ApiVersions|lacks 26 bytes")
 }
 
 func TestSilentConnectionsEndBeforeTheCaptureDoes(t *testing.T) {
@@ -91,4 +94,34 @@ func TestBytesMissingAtTheEndOfAConnectionAreCounted(t *testing.T) {
 	s.client(askAll)
 	s.Packets = slices.DeleteFunc(s.Packets, func(p talktest.Packet) bool { return p.Said == 2 })
 	expect(t, "request", transcript(written(t, &s.Capture)), "Metadata|lacks 20 bytes in 1 place")
+}
+
+func TestOnlyPacketsThatWereOvertakenCameLate(t *testing.T) {
+	for _, test := range []struct {
+		order []int // of the five segments that the client sends
+		late  int
+	}{
+		{[]int{0, 2, 3, 4}, 0},
+		{[]int{0, 2, 2, 3, 3, 4, 4}, 0},
+		{[]int{0, 2, 3, 4, 1}, 1},
+		{[]int{0, 4, 3, 1, 2}, 3},
+		{[]int{0, 2, 4, 3}, 1},
+	} {
+		s := newScene()
+		for range 5 {
+			s.client(produceOneWay)
+		}
+		sent := slices.DeleteFunc(slices.Clone(s.Packets), func(p talktest.Packet) bool { return p.Said < 0 })
+		s.Packets = slices.DeleteFunc(s.Packets, func(p talktest.Packet) bool { return !p.SYN })
+		for _, i := range test.order {
+			s.Packets = append(s.Packets, sent[i])
+		}
+		var reader talk.Talk
+		if err := reader.ReadPackets(bufio.NewReader(bytes.NewReader(written(t, &s.Capture)))); err != nil {
+			t.Fatal(err)
+		}
+		if got := reader.Stats.Reordered; got != test.late {
+			t.Errorf("order %v: %d packets came late, want %d", test.order, got, test.late)
+		}
+	}
 }
