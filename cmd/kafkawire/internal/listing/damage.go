@@ -32,6 +32,24 @@ type damage struct {
 	used    int   // bytes before the zeros at the end of data, once a search has needed them
 	found   int   // where the last search has ended
 	checked int64 // bytes of wrong checksums in all searches
+	failed  int64 // and in all calls of checkCRC
+}
+
+// wasteMost is how many times the size of a segment the bytes of wrong checksums may be. Data can consist
+// of headers that all claim the rest of it.
+const wasteMost = 8
+
+// checkCRC checks the checksum of the batch at pos. After too many wrong ones, it first looks whether the
+// batch ends before its length says.
+func (d *damage) checkCRC(b records.Batch, pos int) error {
+	if d.failed > wasteMost*int64(len(d.data)) && d.extent(pos, b.Size()) < b.Size() {
+		return errLength
+	}
+	err := b.CheckCRC()
+	if err != nil {
+		d.failed += int64(b.Size())
+	}
+	return err
 }
 
 // checkOffset takes the intact batch at pos. It returns an error if its offsets don't fit those of
@@ -107,8 +125,7 @@ func (d *damage) search(b []byte, size int) int {
 		if err != nil || i < claimed && batch.BaseOffset() < max(d.next, 1) {
 			continue
 		}
-		// Data can consist of headers that all claim the rest of it, so the work is limited.
-		if d.checked > 8*int64(len(d.data)) || batch.CheckCRC() == nil {
+		if d.checked > wasteMost*int64(len(d.data)) || batch.CheckCRC() == nil {
 			return i
 		}
 		d.checked += int64(batch.Size())
