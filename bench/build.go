@@ -83,7 +83,7 @@ func (r *runner) sizes(root, topic string) error {
 		{"reads, copies and writes every message", `"` + module + `/fastcodec"; "` + module + `/fastcodec/api/all"`, `
 	for _, c := range []*all.Codec{all.Request(fastcodec.APIKey(b[0])), all.Response(fastcodec.APIKey(b[0]))} {
 		if err = c.View.Parse(b[2:], int16(b[1])); err == nil {
-			c.Copy()
+			c.Borrow()
 			b, err = c.Data.AppendTo(nil, int16(b[1]))
 		}
 	}`},

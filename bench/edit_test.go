@@ -68,9 +68,8 @@ func compareEdits(b *testing.B, rowOf func(*frame) string) {
 // edit is a frame with the values that both codecs keep for its version of the message.
 type edit struct {
 	*frame
-	codec  *all.Codec
-	borrow func()
-	kmsg   kmsgMessage
+	codec *all.Codec
+	kmsg  kmsgMessage
 }
 
 // newEdits returns the edits of the frames that reused kmsg writes unchanged, pass after pass. Its
@@ -95,23 +94,11 @@ func newEdits(frames []frame) (edits []edit) {
 	return edits
 }
 
-func newEdit(f *frame) edit {
-	c, borrowerOf := f.codec(), borrowers[f.Key].request
-	if f.Response {
-		borrowerOf = borrowers[f.Key].response
-	}
-	return edit{f, c, borrowerOf(c), newKmsg(f)}
-}
-
-// borrower returns a function that borrows c.View into c.Data, which is a *D.
-func borrower[D any](c *all.Codec) func() {
-	view, data := c.View.(interface{ BorrowTo(*D) }), any(c.Data).(*D)
-	return func() { view.BorrowTo(data) }
-}
+func newEdit(f *frame) edit { return edit{f, f.codec(), newKmsg(f)} }
 
 func (e *edit) ours(dst []byte) []byte {
 	must(e.codec.View.Parse(e.Body, e.Version))
-	e.borrow()
+	e.codec.Borrow()
 	dst, err := e.codec.Data.AppendTo(dst, e.Version)
 	must(err)
 	return dst

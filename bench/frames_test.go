@@ -44,7 +44,7 @@ func (f *frame) codec() *all.Codec {
 func (f *frame) data() fastcodec.Appender {
 	c := f.codec()
 	must(c.View.Parse(f.Body, f.Version))
-	c.Copy()
+	c.Borrow()
 	return c.Data
 }
 

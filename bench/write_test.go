@@ -88,10 +88,10 @@ func (f *readFrame) read() {
 	} else {
 		h, _, err := fastcodec.ParseRequest(f.Payload)
 		must(err)
-		h.CopyTo(&f.request)
+		h.BorrowTo(&f.request)
 	}
 	must(f.codec.View.Parse(f.Body, f.Version))
-	f.codec.Copy()
+	f.codec.Borrow()
 }
 
 func (f *readFrame) readKmsg() {

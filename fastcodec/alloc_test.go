@@ -20,7 +20,7 @@ func TestNothingAllocates(t *testing.T) {
 	header := RequestHeaderData{Key: Metadata, Version: 12, ClientID: []byte("client"), UnknownTags: []Tag{tag(9, "nine"), tag(3, "three")}}
 	reply := ResponseHeaderData{Key: Metadata, Version: 12}
 	body := Raw("body")
-	var copied RequestHeaderData
+	var borrowed RequestHeaderData
 	var e Encoder
 	dst := make([]byte, 0, 1000)
 	var ok bool
@@ -42,9 +42,9 @@ func TestNothingAllocates(t *testing.T) {
 			}
 			sinkInt = int(h.CorrelationID()) + h.UnknownTags().Len()
 		},
-		"CopyTo": func() {
+		"BorrowTo": func() {
 			h, _, _ := ParseRequest(request)
-			h.CopyTo(&copied)
+			h.BorrowTo(&borrowed)
 		},
 		"peeks": func() {
 			_, _, _, _, ok = PeekRequest(request)

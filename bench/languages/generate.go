@@ -182,7 +182,7 @@ func init() {
 	add("kafkawire", %q, func(b []byte) job {
 		m, d := view[%s](), new(%s)
 		must(m.Parse(b, %[4]d))
-		m.CopyTo(d)
+		m.BorrowTo(d)
 		return job{func() uint64 { must(m.Parse(b, %[4]d)); return view_%[5]s(m) },
 			func(to []byte) []byte { to, err := d.AppendTo(to, %[4]d); must(err); return to }, b}
 	})

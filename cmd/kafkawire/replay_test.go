@@ -22,7 +22,7 @@ func overviewRows(out string) []string {
 
 func TestOverviewFitsOneScreen(t *testing.T) {
 	code, out, stderr := kafkawire("")
-	if code != 0 || !regexp.MustCompile(`^\n.*"copy".*\nTimes .*\n`+replaySummary+`\nTry next`).MatchString(stderr) {
+	if code != 0 || !regexp.MustCompile(`^\n.*"fill".*\nTimes .*\n`+replaySummary+`\nTry next`).MatchString(stderr) {
 		t.Fatalf("exit %d, stderr %q", code, stderr)
 	}
 	// These are the numbers of lines in testdata/captures, by their member "key".

@@ -40,7 +40,6 @@ func checkSettles(t *testing.T, f func()) {
 
 // refills has the ways to fill a reused struct with the partitions of a view.
 var refills = map[string]func(*metadata.Response, *metadata.ResponseData){
-	"CopyTo":   (*metadata.Response).CopyTo,
 	"BorrowTo": (*metadata.Response).BorrowTo,
 	"AddPartition": func(view *metadata.Response, d *metadata.ResponseData) {
 		d.Reset()
@@ -64,6 +63,7 @@ func clusterViews(t *testing.T, partitions []int, perTopic int) (views []*metada
 }
 
 func TestLargeAndSmallMessagesInTurnAllocateNothing(t *testing.T) {
+	skipManyTopicsInDebug(t)
 	large := testenv.Scale(50_000, 300_000)
 	r, tenfold := rand.New(rand.NewPCG(1, 2)), make([]int, 16)
 	for i := range tenfold {

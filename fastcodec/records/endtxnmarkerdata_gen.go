@@ -4,6 +4,7 @@ package records
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
@@ -61,7 +62,7 @@ type memoryEndTxnMarker struct {
 //go:noinline
 func (x *EndTxnMarkerData) resetMemory() *memoryEndTxnMarker {
 	mem := encode.Hidden(x.mem)
-	if mem == nil || mem.owner != x || mem.common.Shared {
+	if mem == nil || mem.owner != x || mem.common.Kept {
 		x.mem = []memoryEndTxnMarker{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
@@ -70,10 +71,10 @@ func (x *EndTxnMarkerData) resetMemory() *memoryEndTxnMarker {
 }
 
 // Reset gives x the values of [NewEndTxnMarkerData], and forgets the bodies that x
-// borrows from. The arrays that x made are no longer valid; slices that were assigned to
-// it are left alone.
+// borrows from. The arrays that x made are no longer valid; those of CopyTo and those
+// that you assigned are left alone.
 //
-// It keeps the memory of CopyTo and BorrowTo.
+// It keeps the memory of BorrowTo.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
@@ -87,34 +88,22 @@ func (x *EndTxnMarkerData) Reset() {
 	x.mem = kept
 }
 
-// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
-//
-// To edit a message, use BorrowTo. If you replace or grow an array after CopyTo, or
-// remove an element that has one, the next CopyTo allocates all its memory again,
-// including the copy of the body.
-//
-// That lets you keep an array: set its field to nil or another slice, and don't assign
-// it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
-// no second reference beyond the length.
+// CopyTo copies the whole message into d, with its strings and bytes. Unlike BorrowTo,
+// it always allocates, and you may keep the copy or any part of it.
 func (m *EndTxnMarker) CopyTo(d *EndTxnMarkerData) {
-	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
-		if !mem.common.HasTags() {
-			d.mem = nil // the program may have taken an array out
-		}
-	}
+	d.mem = nil
 	mem, v := d.resetMemory(), *(*EndTxnMarker)(m) // the conversion hides this copy from vet
-	v.c.Rebase(mem.common.Copy(m.Body()))
+	mem.common.Keep()
+	v.c.Rebase(slices.Clone(m.Body()))
 	d.fill(&v, mem)
 }
 
-// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that, but passing m to a
-// client's Do releases the body.
+// BorrowTo fills d with the message, for an edit. Strings, bytes and records alias the
+// body: leave it unchanged until d is written. m may parse another body before that, but
+// passing m to a client's Do releases the body.
 //
-// Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
-// filtered, replaced or taken out of their fields.
+// BorrowTo reuses the arrays that d has made, even those that were filtered, replaced or
+// taken out of their fields. To keep a message, use CopyTo.
 func (m *EndTxnMarker) BorrowTo(d *EndTxnMarkerData) {
 	if cap(d.mem) == 0 && !m.c.MayHaveTags() { // nothing is borrowed
 		d.fill(m, nil)

@@ -4,6 +4,7 @@ package records
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
@@ -143,7 +144,7 @@ type memoryLeaderChangeMessage struct {
 //go:noinline
 func (x *LeaderChangeMessageData) resetMemory() *memoryLeaderChangeMessage {
 	mem := encode.Hidden(x.mem)
-	if mem == nil || mem.owner != x || mem.common.Shared {
+	if mem == nil || mem.owner != x || mem.common.Kept {
 		x.mem = []memoryLeaderChangeMessage{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
@@ -154,15 +155,15 @@ func (x *LeaderChangeMessageData) resetMemory() *memoryLeaderChangeMessage {
 	if mem.slabLeaderChangeMessageVoter.Large != nil {
 		encode.Park(&mem.slabLeaderChangeMessageVoter, &mem.common)
 	}
-	mem.slabLeaderChangeMessageVoter.Used, mem.slabLeaderChangeMessageVoter.Old, mem.slabLeaderChangeMessageVoter.Gaps = mem.slabLeaderChangeMessageVoter.Used[:0], nil, 0
+	mem.slabLeaderChangeMessageVoter.Used = mem.slabLeaderChangeMessageVoter.Used[:0]
 	return mem
 }
 
 // Reset gives x the values of [NewLeaderChangeMessageData], and forgets the bodies that
-// x borrows from. The arrays that x made are no longer valid; slices that were assigned
-// to it are left alone.
+// x borrows from. The arrays that x made are no longer valid; those of CopyTo and those
+// that you assigned are left alone.
 //
-// It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Voters and
+// It keeps the memory of BorrowTo, and leaves room to append to Voters and
 // GrantingVoters.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
@@ -171,8 +172,6 @@ func (x *LeaderChangeMessageData) Reset() {
 	mem := encode.Hidden(x.mem)
 	if mem == nil || mem.owner != x || mem.common.Parsed {
 		mem = x.resetMemory()
-	} else {
-		mem.slabLeaderChangeMessageVoter.Old = nil
 	}
 	oldVoters := len(x.Voters)
 	oldGrantingVoters := len(x.GrantingVoters)
@@ -180,46 +179,29 @@ func (x *LeaderChangeMessageData) Reset() {
 	*x = LeaderChangeMessageData{}
 	x.mem = kept
 	if oldVoters > 0 || mem.spareVoters.Used != nil {
-		x.Voters = encode.Room(&mem.slabLeaderChangeMessageVoter, &mem.spareVoters, oldVoters)
+		x.Voters = encode.Room(&mem.spareVoters, oldVoters)
 	}
 	if oldGrantingVoters > 0 || mem.spareGrantingVoters.Used != nil {
-		x.GrantingVoters = encode.Room(&mem.slabLeaderChangeMessageVoter, &mem.spareGrantingVoters, oldGrantingVoters)
+		x.GrantingVoters = encode.Room(&mem.spareGrantingVoters, oldGrantingVoters)
 	}
 }
 
-// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
-//
-// To edit a message, use BorrowTo. If you replace or grow an array after CopyTo, or
-// remove an element that has one, the next CopyTo allocates all its memory again,
-// including the copy of the body.
-//
-// That lets you keep an array: set its field to nil or another slice, and don't assign
-// it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
-// no second reference beyond the length.
+// CopyTo copies the whole message into d, with its strings and bytes. Unlike BorrowTo,
+// it always allocates, and you may keep the copy or any part of it.
 func (m *LeaderChangeMessage) CopyTo(d *LeaderChangeMessageData) {
-	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
-		kept, made := encode.Span(d.Voters)+encode.Span(d.GrantingVoters), uint64(0)
-		for s := &mem.slabLeaderChangeMessageVoter; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		if kept != made || !mem.common.HasTags() {
-			d.mem = nil // the program may have taken an array out
-		}
-	}
+	d.mem = nil
 	mem, v := d.resetMemory(), *(*LeaderChangeMessage)(m) // the conversion hides this copy from vet
-	v.c.Rebase(mem.common.Copy(m.Body()))
+	mem.common.Keep()
+	v.c.Rebase(slices.Clone(m.Body()))
 	d.fill(&v, mem)
 }
 
-// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that, but passing m to a
-// client's Do releases the body.
+// BorrowTo fills d with the message, for an edit. Strings, bytes and records alias the
+// body: leave it unchanged until d is written. m may parse another body before that, but
+// passing m to a client's Do releases the body.
 //
-// Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
-// filtered, replaced or taken out of their fields.
+// BorrowTo reuses the arrays that d has made, even those that were filtered, replaced or
+// taken out of their fields. To keep a message, use CopyTo.
 func (m *LeaderChangeMessage) BorrowTo(d *LeaderChangeMessageData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
@@ -240,7 +222,7 @@ func (d *LeaderChangeMessageData) fill(v *LeaderChangeMessage, mem *memoryLeader
 	d.UnknownTags = nil
 	if v.c.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -251,7 +233,7 @@ func (d *LeaderChangeMessageVoterData) fill(v LeaderChangeMessageVoter, mem *mem
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }

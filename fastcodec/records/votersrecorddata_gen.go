@@ -4,6 +4,7 @@ package records
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
@@ -180,7 +181,7 @@ type memoryVotersRecord struct {
 //go:noinline
 func (x *VotersRecordData) resetMemory() *memoryVotersRecord {
 	mem := encode.Hidden(x.mem)
-	if mem == nil || mem.owner != x || mem.common.Shared {
+	if mem == nil || mem.owner != x || mem.common.Kept {
 		x.mem = []memoryVotersRecord{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
@@ -191,21 +192,21 @@ func (x *VotersRecordData) resetMemory() *memoryVotersRecord {
 	if mem.slabVotersRecordVoter.Large != nil {
 		encode.Park(&mem.slabVotersRecordVoter, &mem.common)
 	}
-	mem.slabVotersRecordVoter.Used, mem.slabVotersRecordVoter.Old, mem.slabVotersRecordVoter.Gaps = mem.slabVotersRecordVoter.Used[:0], nil, 0
+	mem.slabVotersRecordVoter.Used = mem.slabVotersRecordVoter.Used[:0]
 	clear(mem.slabVotersRecordEndpoint.Used)
 	if mem.slabVotersRecordEndpoint.Large != nil {
 		encode.Park(&mem.slabVotersRecordEndpoint, &mem.common)
 	}
-	mem.slabVotersRecordEndpoint.Used, mem.slabVotersRecordEndpoint.Old, mem.slabVotersRecordEndpoint.Gaps = mem.slabVotersRecordEndpoint.Used[:0], nil, 0
+	mem.slabVotersRecordEndpoint.Used = mem.slabVotersRecordEndpoint.Used[:0]
 	return mem
 }
 
 // Reset gives x the values of [NewVotersRecordData], and forgets the bodies that x
-// borrows from. The arrays that x made are no longer valid; slices that were assigned to
-// it are left alone.
+// borrows from. The arrays that x made are no longer valid; those of CopyTo and those
+// that you assigned are left alone.
 //
-// It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Voters.
-// Appending to any other array allocates, unless you use arena.Append.
+// It keeps the memory of BorrowTo, and leaves room to append to Voters. Appending to any
+// other array allocates, unless you use arena.Append.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
@@ -213,59 +214,32 @@ func (x *VotersRecordData) Reset() {
 	mem := encode.Hidden(x.mem)
 	if mem == nil || mem.owner != x || mem.common.Parsed {
 		mem = x.resetMemory()
-	} else {
-		mem.slabVotersRecordVoter.Old = nil
 	}
 	oldVoters := len(x.Voters)
 	kept := x.mem
 	*x = VotersRecordData{}
 	x.mem = kept
 	if oldVoters > 0 || mem.spareVoters.Used != nil {
-		x.Voters = encode.Room(&mem.slabVotersRecordVoter, &mem.spareVoters, oldVoters)
+		x.Voters = encode.Room(&mem.spareVoters, oldVoters)
 	}
 }
 
-// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
-//
-// To edit a message, use BorrowTo. If you replace or grow an array after CopyTo, or
-// remove an element that has one, the next CopyTo allocates all its memory again,
-// including the copy of the body.
-//
-// That lets you keep an array: set its field to nil or another slice, and don't assign
-// it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
-// no second reference beyond the length.
+// CopyTo copies the whole message into d, with its strings and bytes. Unlike BorrowTo,
+// it always allocates, and you may keep the copy or any part of it.
 func (m *VotersRecord) CopyTo(d *VotersRecordData) {
-	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
-		kept, made := encode.Span(d.Voters), uint64(0)
-		for s := &mem.slabVotersRecordVoter; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.Endpoints)
-			}
-		}
-		for s := &mem.slabVotersRecordEndpoint; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		if kept != made || !mem.common.HasTags() {
-			d.mem = nil // the program may have taken an array out
-		}
-	}
+	d.mem = nil
 	mem, v := d.resetMemory(), *(*VotersRecord)(m) // the conversion hides this copy from vet
-	v.c.Rebase(mem.common.Copy(m.Body()))
+	mem.common.Keep()
+	v.c.Rebase(slices.Clone(m.Body()))
 	d.fill(&v, mem)
 }
 
-// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that, but passing m to a
-// client's Do releases the body.
+// BorrowTo fills d with the message, for an edit. Strings, bytes and records alias the
+// body: leave it unchanged until d is written. m may parse another body before that, but
+// passing m to a client's Do releases the body.
 //
-// Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
-// filtered, replaced or taken out of their fields.
+// BorrowTo reuses the arrays that d has made, even those that were filtered, replaced or
+// taken out of their fields. To keep a message, use CopyTo.
 func (m *VotersRecord) BorrowTo(d *VotersRecordData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
@@ -281,7 +255,7 @@ func (d *VotersRecordData) fill(v *VotersRecord, mem *memoryVotersRecord) {
 	d.UnknownTags = nil
 	if v.c.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -297,7 +271,7 @@ func (d *VotersRecordVoterData) fill(v VotersRecordVoter, mem *memoryVotersRecor
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -309,7 +283,7 @@ func (d *VotersRecordEndpointData) fill(v VotersRecordEndpoint, mem *memoryVoter
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -320,7 +294,7 @@ func (d *VotersRecordKRaftVersionFeatureData) fill(v VotersRecordKRaftVersionFea
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }

@@ -9,8 +9,13 @@ import "github.com/kafkawire/kafkawire/fastcodec"
 type Codec struct {
 	View fastcodec.Message  // to parse
 	Data fastcodec.Appender // to write, as its constructor returns it
-	copy func()
+
+	copy, borrow func()
 }
 
-// Copy copies View, which must have been parsed, to Data.
+// Borrow fills Data from View, which must have been parsed, by the view's BorrowTo. Data reuses its
+// memory, and aliases the body: leave that unchanged until Data is written.
+func (c *Codec) Borrow() { c.borrow() }
+
+// Copy is like Borrow, but calls CopyTo. It always allocates, and you may keep any part of Data.
 func (c *Codec) Copy() { c.copy() }

@@ -108,289 +108,289 @@ func Request(key fastcodec.APIKey) *Codec {
 	switch key {
 	case fastcodec.Produce:
 		m, d := new(produce.Request), produce.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.Fetch:
 		m, d := new(fetch.Request), fetch.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ListOffsets:
 		m, d := new(listoffsets.Request), listoffsets.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.Metadata:
 		m, d := new(metadata.Request), metadata.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.LeaderAndIsr:
 		m, d := new(leaderandisr.Request), leaderandisr.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.StopReplica:
 		m, d := new(stopreplica.Request), stopreplica.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.UpdateMetadata:
 		m, d := new(updatemetadata.Request), updatemetadata.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ControlledShutdown:
 		m, d := new(controlledshutdown.Request), controlledshutdown.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.OffsetCommit:
 		m, d := new(offsetcommit.Request), offsetcommit.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.OffsetFetch:
 		m, d := new(offsetfetch.Request), offsetfetch.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.FindCoordinator:
 		m, d := new(findcoordinator.Request), findcoordinator.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.JoinGroup:
 		m, d := new(joingroup.Request), joingroup.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.Heartbeat:
 		m, d := new(heartbeat.Request), heartbeat.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.LeaveGroup:
 		m, d := new(leavegroup.Request), leavegroup.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.SyncGroup:
 		m, d := new(syncgroup.Request), syncgroup.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DescribeGroups:
 		m, d := new(describegroups.Request), describegroups.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ListGroups:
 		m, d := new(listgroups.Request), listgroups.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.SaslHandshake:
 		m, d := new(saslhandshake.Request), saslhandshake.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.APIVersions:
 		m, d := new(apiversions.Request), apiversions.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.CreateTopics:
 		m, d := new(createtopics.Request), createtopics.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DeleteTopics:
 		m, d := new(deletetopics.Request), deletetopics.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DeleteRecords:
 		m, d := new(deleterecords.Request), deleterecords.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.InitProducerID:
 		m, d := new(initproducerid.Request), initproducerid.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.OffsetForLeaderEpoch:
 		m, d := new(offsetforleaderepoch.Request), offsetforleaderepoch.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.AddPartitionsToTxn:
 		m, d := new(addpartitionstotxn.Request), addpartitionstotxn.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.AddOffsetsToTxn:
 		m, d := new(addoffsetstotxn.Request), addoffsetstotxn.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.EndTxn:
 		m, d := new(endtxn.Request), endtxn.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.WriteTxnMarkers:
 		m, d := new(writetxnmarkers.Request), writetxnmarkers.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.TxnOffsetCommit:
 		m, d := new(txnoffsetcommit.Request), txnoffsetcommit.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DescribeACLs:
 		m, d := new(describeacls.Request), describeacls.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.CreateACLs:
 		m, d := new(createacls.Request), createacls.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DeleteACLs:
 		m, d := new(deleteacls.Request), deleteacls.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DescribeConfigs:
 		m, d := new(describeconfigs.Request), describeconfigs.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.AlterConfigs:
 		m, d := new(alterconfigs.Request), alterconfigs.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.AlterReplicaLogDirs:
 		m, d := new(alterreplicalogdirs.Request), alterreplicalogdirs.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DescribeLogDirs:
 		m, d := new(describelogdirs.Request), describelogdirs.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.SaslAuthenticate:
 		m, d := new(saslauthenticate.Request), saslauthenticate.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.CreatePartitions:
 		m, d := new(createpartitions.Request), createpartitions.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.CreateDelegationToken:
 		m, d := new(createdelegationtoken.Request), createdelegationtoken.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.RenewDelegationToken:
 		m, d := new(renewdelegationtoken.Request), renewdelegationtoken.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ExpireDelegationToken:
 		m, d := new(expiredelegationtoken.Request), expiredelegationtoken.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DescribeDelegationToken:
 		m, d := new(describedelegationtoken.Request), describedelegationtoken.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DeleteGroups:
 		m, d := new(deletegroups.Request), deletegroups.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ElectLeaders:
 		m, d := new(electleaders.Request), electleaders.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.IncrementalAlterConfigs:
 		m, d := new(incrementalalterconfigs.Request), incrementalalterconfigs.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.AlterPartitionReassignments:
 		m, d := new(alterpartitionreassignments.Request), alterpartitionreassignments.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ListPartitionReassignments:
 		m, d := new(listpartitionreassignments.Request), listpartitionreassignments.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.OffsetDelete:
 		m, d := new(offsetdelete.Request), offsetdelete.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DescribeClientQuotas:
 		m, d := new(describeclientquotas.Request), describeclientquotas.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.AlterClientQuotas:
 		m, d := new(alterclientquotas.Request), alterclientquotas.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DescribeUserScramCredentials:
 		m, d := new(describeuserscramcredentials.Request), describeuserscramcredentials.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.AlterUserScramCredentials:
 		m, d := new(alteruserscramcredentials.Request), alteruserscramcredentials.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.Vote:
 		m, d := new(vote.Request), vote.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.BeginQuorumEpoch:
 		m, d := new(beginquorumepoch.Request), beginquorumepoch.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.EndQuorumEpoch:
 		m, d := new(endquorumepoch.Request), endquorumepoch.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DescribeQuorum:
 		m, d := new(describequorum.Request), describequorum.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.AlterPartition:
 		m, d := new(alterpartition.Request), alterpartition.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.UpdateFeatures:
 		m, d := new(updatefeatures.Request), updatefeatures.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.Envelope:
 		m, d := new(envelope.Request), envelope.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.FetchSnapshot:
 		m, d := new(fetchsnapshot.Request), fetchsnapshot.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DescribeCluster:
 		m, d := new(describecluster.Request), describecluster.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DescribeProducers:
 		m, d := new(describeproducers.Request), describeproducers.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.BrokerRegistration:
 		m, d := new(brokerregistration.Request), brokerregistration.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.BrokerHeartbeat:
 		m, d := new(brokerheartbeat.Request), brokerheartbeat.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.UnregisterBroker:
 		m, d := new(unregisterbroker.Request), unregisterbroker.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DescribeTransactions:
 		m, d := new(describetransactions.Request), describetransactions.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ListTransactions:
 		m, d := new(listtransactions.Request), listtransactions.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.AllocateProducerIDs:
 		m, d := new(allocateproducerids.Request), allocateproducerids.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ConsumerGroupHeartbeat:
 		m, d := new(consumergroupheartbeat.Request), consumergroupheartbeat.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ConsumerGroupDescribe:
 		m, d := new(consumergroupdescribe.Request), consumergroupdescribe.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ControllerRegistration:
 		m, d := new(controllerregistration.Request), controllerregistration.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.GetTelemetrySubscriptions:
 		m, d := new(gettelemetrysubscriptions.Request), gettelemetrysubscriptions.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.PushTelemetry:
 		m, d := new(pushtelemetry.Request), pushtelemetry.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.AssignReplicasToDirs:
 		m, d := new(assignreplicastodirs.Request), assignreplicastodirs.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ListConfigResources:
 		m, d := new(listconfigresources.Request), listconfigresources.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DescribeTopicPartitions:
 		m, d := new(describetopicpartitions.Request), describetopicpartitions.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ShareGroupHeartbeat:
 		m, d := new(sharegroupheartbeat.Request), sharegroupheartbeat.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ShareGroupDescribe:
 		m, d := new(sharegroupdescribe.Request), sharegroupdescribe.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ShareFetch:
 		m, d := new(sharefetch.Request), sharefetch.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ShareAcknowledge:
 		m, d := new(shareacknowledge.Request), shareacknowledge.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.AddRaftVoter:
 		m, d := new(addraftvoter.Request), addraftvoter.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.RemoveRaftVoter:
 		m, d := new(removeraftvoter.Request), removeraftvoter.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.UpdateRaftVoter:
 		m, d := new(updateraftvoter.Request), updateraftvoter.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.InitializeShareGroupState:
 		m, d := new(initializesharegroupstate.Request), initializesharegroupstate.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ReadShareGroupState:
 		m, d := new(readsharegroupstate.Request), readsharegroupstate.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.WriteShareGroupState:
 		m, d := new(writesharegroupstate.Request), writesharegroupstate.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DeleteShareGroupState:
 		m, d := new(deletesharegroupstate.Request), deletesharegroupstate.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ReadShareGroupStateSummary:
 		m, d := new(readsharegroupstatesummary.Request), readsharegroupstatesummary.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.StreamsGroupHeartbeat:
 		m, d := new(streamsgroupheartbeat.Request), streamsgroupheartbeat.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.StreamsGroupDescribe:
 		m, d := new(streamsgroupdescribe.Request), streamsgroupdescribe.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DescribeShareGroupOffsets:
 		m, d := new(describesharegroupoffsets.Request), describesharegroupoffsets.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.AlterShareGroupOffsets:
 		m, d := new(altersharegroupoffsets.Request), altersharegroupoffsets.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DeleteShareGroupOffsets:
 		m, d := new(deletesharegroupoffsets.Request), deletesharegroupoffsets.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.StreamsGroupTopologyDescriptionUpdate:
 		m, d := new(streamsgrouptopologydescriptionupdate.Request), streamsgrouptopologydescriptionupdate.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.UnregisterController:
 		m, d := new(unregistercontroller.Request), unregistercontroller.NewRequestData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	}
 	return nil
 }
@@ -400,289 +400,289 @@ func Response(key fastcodec.APIKey) *Codec {
 	switch key {
 	case fastcodec.Produce:
 		m, d := new(produce.Response), produce.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.Fetch:
 		m, d := new(fetch.Response), fetch.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ListOffsets:
 		m, d := new(listoffsets.Response), listoffsets.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.Metadata:
 		m, d := new(metadata.Response), metadata.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.LeaderAndIsr:
 		m, d := new(leaderandisr.Response), leaderandisr.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.StopReplica:
 		m, d := new(stopreplica.Response), stopreplica.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.UpdateMetadata:
 		m, d := new(updatemetadata.Response), updatemetadata.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ControlledShutdown:
 		m, d := new(controlledshutdown.Response), controlledshutdown.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.OffsetCommit:
 		m, d := new(offsetcommit.Response), offsetcommit.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.OffsetFetch:
 		m, d := new(offsetfetch.Response), offsetfetch.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.FindCoordinator:
 		m, d := new(findcoordinator.Response), findcoordinator.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.JoinGroup:
 		m, d := new(joingroup.Response), joingroup.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.Heartbeat:
 		m, d := new(heartbeat.Response), heartbeat.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.LeaveGroup:
 		m, d := new(leavegroup.Response), leavegroup.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.SyncGroup:
 		m, d := new(syncgroup.Response), syncgroup.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DescribeGroups:
 		m, d := new(describegroups.Response), describegroups.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ListGroups:
 		m, d := new(listgroups.Response), listgroups.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.SaslHandshake:
 		m, d := new(saslhandshake.Response), saslhandshake.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.APIVersions:
 		m, d := new(apiversions.Response), apiversions.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.CreateTopics:
 		m, d := new(createtopics.Response), createtopics.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DeleteTopics:
 		m, d := new(deletetopics.Response), deletetopics.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DeleteRecords:
 		m, d := new(deleterecords.Response), deleterecords.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.InitProducerID:
 		m, d := new(initproducerid.Response), initproducerid.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.OffsetForLeaderEpoch:
 		m, d := new(offsetforleaderepoch.Response), offsetforleaderepoch.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.AddPartitionsToTxn:
 		m, d := new(addpartitionstotxn.Response), addpartitionstotxn.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.AddOffsetsToTxn:
 		m, d := new(addoffsetstotxn.Response), addoffsetstotxn.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.EndTxn:
 		m, d := new(endtxn.Response), endtxn.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.WriteTxnMarkers:
 		m, d := new(writetxnmarkers.Response), writetxnmarkers.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.TxnOffsetCommit:
 		m, d := new(txnoffsetcommit.Response), txnoffsetcommit.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DescribeACLs:
 		m, d := new(describeacls.Response), describeacls.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.CreateACLs:
 		m, d := new(createacls.Response), createacls.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DeleteACLs:
 		m, d := new(deleteacls.Response), deleteacls.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DescribeConfigs:
 		m, d := new(describeconfigs.Response), describeconfigs.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.AlterConfigs:
 		m, d := new(alterconfigs.Response), alterconfigs.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.AlterReplicaLogDirs:
 		m, d := new(alterreplicalogdirs.Response), alterreplicalogdirs.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DescribeLogDirs:
 		m, d := new(describelogdirs.Response), describelogdirs.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.SaslAuthenticate:
 		m, d := new(saslauthenticate.Response), saslauthenticate.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.CreatePartitions:
 		m, d := new(createpartitions.Response), createpartitions.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.CreateDelegationToken:
 		m, d := new(createdelegationtoken.Response), createdelegationtoken.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.RenewDelegationToken:
 		m, d := new(renewdelegationtoken.Response), renewdelegationtoken.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ExpireDelegationToken:
 		m, d := new(expiredelegationtoken.Response), expiredelegationtoken.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DescribeDelegationToken:
 		m, d := new(describedelegationtoken.Response), describedelegationtoken.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DeleteGroups:
 		m, d := new(deletegroups.Response), deletegroups.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ElectLeaders:
 		m, d := new(electleaders.Response), electleaders.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.IncrementalAlterConfigs:
 		m, d := new(incrementalalterconfigs.Response), incrementalalterconfigs.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.AlterPartitionReassignments:
 		m, d := new(alterpartitionreassignments.Response), alterpartitionreassignments.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ListPartitionReassignments:
 		m, d := new(listpartitionreassignments.Response), listpartitionreassignments.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.OffsetDelete:
 		m, d := new(offsetdelete.Response), offsetdelete.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DescribeClientQuotas:
 		m, d := new(describeclientquotas.Response), describeclientquotas.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.AlterClientQuotas:
 		m, d := new(alterclientquotas.Response), alterclientquotas.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DescribeUserScramCredentials:
 		m, d := new(describeuserscramcredentials.Response), describeuserscramcredentials.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.AlterUserScramCredentials:
 		m, d := new(alteruserscramcredentials.Response), alteruserscramcredentials.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.Vote:
 		m, d := new(vote.Response), vote.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.BeginQuorumEpoch:
 		m, d := new(beginquorumepoch.Response), beginquorumepoch.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.EndQuorumEpoch:
 		m, d := new(endquorumepoch.Response), endquorumepoch.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DescribeQuorum:
 		m, d := new(describequorum.Response), describequorum.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.AlterPartition:
 		m, d := new(alterpartition.Response), alterpartition.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.UpdateFeatures:
 		m, d := new(updatefeatures.Response), updatefeatures.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.Envelope:
 		m, d := new(envelope.Response), envelope.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.FetchSnapshot:
 		m, d := new(fetchsnapshot.Response), fetchsnapshot.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DescribeCluster:
 		m, d := new(describecluster.Response), describecluster.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DescribeProducers:
 		m, d := new(describeproducers.Response), describeproducers.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.BrokerRegistration:
 		m, d := new(brokerregistration.Response), brokerregistration.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.BrokerHeartbeat:
 		m, d := new(brokerheartbeat.Response), brokerheartbeat.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.UnregisterBroker:
 		m, d := new(unregisterbroker.Response), unregisterbroker.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DescribeTransactions:
 		m, d := new(describetransactions.Response), describetransactions.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ListTransactions:
 		m, d := new(listtransactions.Response), listtransactions.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.AllocateProducerIDs:
 		m, d := new(allocateproducerids.Response), allocateproducerids.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ConsumerGroupHeartbeat:
 		m, d := new(consumergroupheartbeat.Response), consumergroupheartbeat.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ConsumerGroupDescribe:
 		m, d := new(consumergroupdescribe.Response), consumergroupdescribe.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ControllerRegistration:
 		m, d := new(controllerregistration.Response), controllerregistration.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.GetTelemetrySubscriptions:
 		m, d := new(gettelemetrysubscriptions.Response), gettelemetrysubscriptions.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.PushTelemetry:
 		m, d := new(pushtelemetry.Response), pushtelemetry.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.AssignReplicasToDirs:
 		m, d := new(assignreplicastodirs.Response), assignreplicastodirs.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ListConfigResources:
 		m, d := new(listconfigresources.Response), listconfigresources.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DescribeTopicPartitions:
 		m, d := new(describetopicpartitions.Response), describetopicpartitions.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ShareGroupHeartbeat:
 		m, d := new(sharegroupheartbeat.Response), sharegroupheartbeat.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ShareGroupDescribe:
 		m, d := new(sharegroupdescribe.Response), sharegroupdescribe.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ShareFetch:
 		m, d := new(sharefetch.Response), sharefetch.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ShareAcknowledge:
 		m, d := new(shareacknowledge.Response), shareacknowledge.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.AddRaftVoter:
 		m, d := new(addraftvoter.Response), addraftvoter.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.RemoveRaftVoter:
 		m, d := new(removeraftvoter.Response), removeraftvoter.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.UpdateRaftVoter:
 		m, d := new(updateraftvoter.Response), updateraftvoter.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.InitializeShareGroupState:
 		m, d := new(initializesharegroupstate.Response), initializesharegroupstate.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ReadShareGroupState:
 		m, d := new(readsharegroupstate.Response), readsharegroupstate.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.WriteShareGroupState:
 		m, d := new(writesharegroupstate.Response), writesharegroupstate.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DeleteShareGroupState:
 		m, d := new(deletesharegroupstate.Response), deletesharegroupstate.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.ReadShareGroupStateSummary:
 		m, d := new(readsharegroupstatesummary.Response), readsharegroupstatesummary.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.StreamsGroupHeartbeat:
 		m, d := new(streamsgroupheartbeat.Response), streamsgroupheartbeat.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.StreamsGroupDescribe:
 		m, d := new(streamsgroupdescribe.Response), streamsgroupdescribe.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DescribeShareGroupOffsets:
 		m, d := new(describesharegroupoffsets.Response), describesharegroupoffsets.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.AlterShareGroupOffsets:
 		m, d := new(altersharegroupoffsets.Response), altersharegroupoffsets.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.DeleteShareGroupOffsets:
 		m, d := new(deletesharegroupoffsets.Response), deletesharegroupoffsets.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.StreamsGroupTopologyDescriptionUpdate:
 		m, d := new(streamsgrouptopologydescriptionupdate.Response), streamsgrouptopologydescriptionupdate.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case fastcodec.UnregisterController:
 		m, d := new(unregistercontroller.Response), unregistercontroller.NewResponseData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	}
 	return nil
 }
@@ -693,37 +693,37 @@ func Named(name string) *Codec {
 	switch name {
 	case "AbortedTxn":
 		m, d := new(records.AbortedTxn), records.NewAbortedTxnData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case "ConsumerProtocolAssignment":
 		m, d := new(consumerprotocol.Assignment), consumerprotocol.NewAssignmentData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case "ConsumerProtocolSubscription":
 		m, d := new(consumerprotocol.Subscription), consumerprotocol.NewSubscriptionData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case "ControlRecordTypeSchema":
 		m, d := new(records.ControlRecordTypeSchema), records.NewControlRecordTypeSchemaData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case "DefaultPrincipalData":
 		m, d := new(envelope.DefaultPrincipal), envelope.NewDefaultPrincipalData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case "EndTxnMarker":
 		m, d := new(records.EndTxnMarker), records.NewEndTxnMarkerData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case "KRaftVersionRecord":
 		m, d := new(records.KRaftVersionRecord), records.NewKRaftVersionRecordData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case "LeaderChangeMessage":
 		m, d := new(records.LeaderChangeMessage), records.NewLeaderChangeMessageData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case "SnapshotFooterRecord":
 		m, d := new(records.SnapshotFooterRecord), records.NewSnapshotFooterRecordData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case "SnapshotHeaderRecord":
 		m, d := new(records.SnapshotHeaderRecord), records.NewSnapshotHeaderRecordData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	case "VotersRecord":
 		m, d := new(records.VotersRecord), records.NewVotersRecordData()
-		return &Codec{m, &d, func() { m.CopyTo(&d) }}
+		return &Codec{m, &d, func() { m.CopyTo(&d) }, func() { m.BorrowTo(&d) }}
 	}
 	return nil
 }

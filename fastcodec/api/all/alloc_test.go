@@ -12,7 +12,7 @@ import (
 // buildAllocates reports whether the race detector or a build tag makes the code allocate.
 const buildAllocates = testenv.Race || life.Debug || unsafeio.Safe
 
-// TestNoAllocations: parsing a message, copying it to its struct and writing that allocates nothing
+// TestNoAllocations: parsing a message, filling its struct by BorrowTo and writing that allocates nothing
 // once the buffers have grown, for every version of every message.
 func TestNoAllocations(t *testing.T) {
 	if buildAllocates {
@@ -35,10 +35,10 @@ func TestNoAllocations(t *testing.T) {
 		}
 		wantNone("parse", parse)
 		var out []byte
-		wantNone("parse, copy and append", func() {
+		wantNone("parse, borrow and append", func() {
 			err := c.View.Parse(body, m.Version)
 			if err == nil {
-				c.Copy()
+				c.Borrow()
 				out, err = c.Data.AppendTo(out[:0], m.Version)
 			}
 			if err != nil {

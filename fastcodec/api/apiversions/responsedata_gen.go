@@ -4,6 +4,7 @@ package apiversions
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
@@ -323,7 +324,7 @@ type memoryResponse struct {
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
 	mem := encode.Hidden(x.mem)
-	if mem == nil || mem.owner != x || mem.common.Shared {
+	if mem == nil || mem.owner != x || mem.common.Kept {
 		x.mem = []memoryResponse{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
@@ -334,25 +335,25 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	if mem.slabResponseAPIKey.Large != nil {
 		encode.Park(&mem.slabResponseAPIKey, &mem.common)
 	}
-	mem.slabResponseAPIKey.Used, mem.slabResponseAPIKey.Old, mem.slabResponseAPIKey.Gaps = mem.slabResponseAPIKey.Used[:0], nil, 0
+	mem.slabResponseAPIKey.Used = mem.slabResponseAPIKey.Used[:0]
 	clear(mem.slabResponseSupportedFeature.Used)
 	if mem.slabResponseSupportedFeature.Large != nil {
 		encode.Park(&mem.slabResponseSupportedFeature, &mem.common)
 	}
-	mem.slabResponseSupportedFeature.Used, mem.slabResponseSupportedFeature.Old, mem.slabResponseSupportedFeature.Gaps = mem.slabResponseSupportedFeature.Used[:0], nil, 0
+	mem.slabResponseSupportedFeature.Used = mem.slabResponseSupportedFeature.Used[:0]
 	clear(mem.slabResponseFinalizedFeature.Used)
 	if mem.slabResponseFinalizedFeature.Large != nil {
 		encode.Park(&mem.slabResponseFinalizedFeature, &mem.common)
 	}
-	mem.slabResponseFinalizedFeature.Used, mem.slabResponseFinalizedFeature.Old, mem.slabResponseFinalizedFeature.Gaps = mem.slabResponseFinalizedFeature.Used[:0], nil, 0
+	mem.slabResponseFinalizedFeature.Used = mem.slabResponseFinalizedFeature.Used[:0]
 	return mem
 }
 
 // Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
-// from. The arrays that x made are no longer valid; slices that were assigned to it are
-// left alone.
+// from. The arrays that x made are no longer valid; those of CopyTo and those that you
+// assigned are left alone.
 //
-// It keeps the memory of CopyTo and BorrowTo, and leaves room to append to APIKeys,
+// It keeps the memory of BorrowTo, and leaves room to append to APIKeys,
 // SupportedFeatures and FinalizedFeatures.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
@@ -361,10 +362,6 @@ func (x *ResponseData) Reset() {
 	mem := encode.Hidden(x.mem)
 	if mem == nil || mem.owner != x || mem.common.Parsed {
 		mem = x.resetMemory()
-	} else {
-		mem.slabResponseAPIKey.Old = nil
-		mem.slabResponseSupportedFeature.Old = nil
-		mem.slabResponseFinalizedFeature.Old = nil
 	}
 	oldAPIKeys := len(x.APIKeys)
 	oldSupportedFeatures := len(x.SupportedFeatures)
@@ -374,57 +371,32 @@ func (x *ResponseData) Reset() {
 	x.FinalizedFeaturesEpoch = -1
 	x.mem = kept
 	if oldAPIKeys > 0 || mem.spareAPIKeys.Used != nil {
-		x.APIKeys = encode.Room(&mem.slabResponseAPIKey, &mem.spareAPIKeys, oldAPIKeys)
+		x.APIKeys = encode.Room(&mem.spareAPIKeys, oldAPIKeys)
 	}
 	if oldSupportedFeatures > 0 || mem.spareSupportedFeatures.Used != nil {
-		x.SupportedFeatures = encode.Room(&mem.slabResponseSupportedFeature, &mem.spareSupportedFeatures, oldSupportedFeatures)
+		x.SupportedFeatures = encode.Room(&mem.spareSupportedFeatures, oldSupportedFeatures)
 	}
 	if oldFinalizedFeatures > 0 || mem.spareFinalizedFeatures.Used != nil {
-		x.FinalizedFeatures = encode.Room(&mem.slabResponseFinalizedFeature, &mem.spareFinalizedFeatures, oldFinalizedFeatures)
+		x.FinalizedFeatures = encode.Room(&mem.spareFinalizedFeatures, oldFinalizedFeatures)
 	}
 }
 
-// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
-//
-// To edit a message, use BorrowTo. If you replace or grow an array after CopyTo, or
-// remove an element that has one, the next CopyTo allocates all its memory again,
-// including the copy of the body.
-//
-// That lets you keep an array: set its field to nil or another slice, and don't assign
-// it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
-// no second reference beyond the length.
+// CopyTo copies the whole message into d, with its strings and bytes. Unlike BorrowTo,
+// it always allocates, and you may keep the copy or any part of it.
 func (m *Response) CopyTo(d *ResponseData) {
-	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
-		kept, made := encode.Span(d.APIKeys)+encode.Span(d.SupportedFeatures)+encode.Span(d.FinalizedFeatures), uint64(0)
-		for s := &mem.slabResponseAPIKey; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		for s := &mem.slabResponseSupportedFeature; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		for s := &mem.slabResponseFinalizedFeature; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		if kept != made || !mem.common.HasTags() {
-			d.mem = nil // the program may have taken an array out
-		}
-	}
+	d.mem = nil
 	mem, v := d.resetMemory(), *(*Response)(m) // the conversion hides this copy from vet
-	v.c.Rebase(mem.common.Copy(m.Body()))
+	mem.common.Keep()
+	v.c.Rebase(slices.Clone(m.Body()))
 	d.fill(&v, mem)
 }
 
-// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that, but passing m to a
-// client's Do releases the body.
+// BorrowTo fills d with the message, for an edit. Strings, bytes and records alias the
+// body: leave it unchanged until d is written. m may parse another body before that, but
+// passing m to a client's Do releases the body.
 //
-// Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
-// filtered, replaced or taken out of their fields.
+// BorrowTo reuses the arrays that d has made, even those that were filtered, replaced or
+// taken out of their fields. To keep a message, use CopyTo.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
@@ -451,7 +423,7 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.UnknownTags = nil
 	if v.c.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -463,7 +435,7 @@ func (d *ResponseAPIKeyData) fill(v ResponseAPIKey, mem *memoryResponse) {
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -475,7 +447,7 @@ func (d *ResponseSupportedFeatureData) fill(v ResponseSupportedFeature, mem *mem
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -487,7 +459,7 @@ func (d *ResponseFinalizedFeatureData) fill(v ResponseFinalizedFeature, mem *mem
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }

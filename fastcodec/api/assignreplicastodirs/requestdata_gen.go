@@ -4,6 +4,7 @@ package assignreplicastodirs
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
@@ -47,9 +48,14 @@ func NewRequestDirectoryData() RequestDirectoryData { return RequestDirectoryDat
 
 // AddPartition appends the result of [NewRequestPartitionData] to its topic. If x lacks
 // the topic, it appends a RequestTopicData first. The result is valid until the next
-// call. Rename or replace topics only after the last call. It overwrites no partition of
-// another topic of x, and never writes to an array of partitions that you made. It adds
-// topics as append does.
+// call. It overwrites no partition of another topic of x, and never writes to an array
+// of partitions that you made. It adds topics as append does.
+//
+// Hold x by pointer while you add, since each copy of x may have to copy all topics.
+// Rename or replace topics only after the last call: AddPartition can overlook such a
+// topic, and then panics with the build tag kafkawiredebug. Add each partition only
+// once: Kafka refuses one that a request lists twice, or silently drops its first entry,
+// as in Produce.
 //
 // It allocates when an array is full or is one that you assigned, also after the
 // message's Reset. To avoid that, fill the arrays with arena.Append.
@@ -68,6 +74,7 @@ func (x *RequestDirectoryData) AddPartition(id fastcodec.UUID, partition int32) 
 		}
 		if i == len(x.Topics) {
 			x.Topics = append(x.Topics, NewRequestTopicData())
+			encode.Moved(x.table, &x.Topics[0])
 			x.Topics[i].TopicID = id
 			x.Topics[i].Partitions = []RequestPartitionData{{Partition: encode.Vacant}}[:0]
 		}
@@ -85,7 +92,7 @@ func (x *RequestDirectoryData) AddPartition(id fastcodec.UUID, partition int32) 
 }
 
 func (x *RequestDirectoryData) findTopic(id fastcodec.UUID) int {
-	if len(x.Topics) > encode.FewTopics {
+	if encode.NeedsTable(len(x.Topics)) {
 		table := encode.Nested(&x.table, &x.Topics[0])
 		return table.Find(nil, id, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
 			if all := x.Topics[:cap(x.Topics)]; uint(i) < uint(len(all)) {
@@ -257,7 +264,7 @@ type memoryRequest struct {
 //go:noinline
 func (x *RequestData) resetMemory() *memoryRequest {
 	mem := encode.Hidden(x.mem)
-	if mem == nil || mem.owner != x || mem.common.Shared {
+	if mem == nil || mem.owner != x || mem.common.Kept {
 		x.mem = []memoryRequest{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
@@ -269,25 +276,25 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	if mem.slabRequestDirectory.Large != nil {
 		encode.Park(&mem.slabRequestDirectory, &mem.common)
 	}
-	mem.slabRequestDirectory.Used, mem.slabRequestDirectory.Old, mem.slabRequestDirectory.Gaps = mem.slabRequestDirectory.Used[:0], nil, 0
+	mem.slabRequestDirectory.Used = mem.slabRequestDirectory.Used[:0]
 	clear(mem.slabRequestTopic.Used)
 	if mem.slabRequestTopic.Large != nil {
 		encode.Park(&mem.slabRequestTopic, &mem.common)
 	}
-	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
+	mem.slabRequestTopic.Used = mem.slabRequestTopic.Used[:0]
 	if mem.slabRequestPartition.Large != nil {
 		encode.Park(&mem.slabRequestPartition, &mem.common)
 	}
-	mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
+	mem.slabRequestPartition.Used = mem.slabRequestPartition.Used[:0]
 	return mem
 }
 
 // Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
-// from. The arrays that x made are no longer valid; slices that were assigned to it are
-// left alone.
+// from. The arrays that x made are no longer valid; those of CopyTo and those that you
+// assigned are left alone.
 //
-// It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Directories.
-// Appending to any other array allocates, unless you use arena.Append.
+// It keeps the memory of BorrowTo, and leaves room to append to Directories. Appending
+// to any other array allocates, unless you use arena.Append.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
@@ -295,8 +302,6 @@ func (x *RequestData) Reset() {
 	mem := encode.Hidden(x.mem)
 	if mem == nil || mem.owner != x || mem.common.Parsed {
 		mem = x.resetMemory()
-	} else {
-		mem.slabRequestDirectory.Old = nil
 	}
 	oldDirectories := len(x.Directories)
 	kept := x.mem
@@ -304,59 +309,26 @@ func (x *RequestData) Reset() {
 	x.BrokerEpoch = -1
 	x.mem = kept
 	if oldDirectories > 0 || mem.spareDirectories.Used != nil {
-		x.Directories = encode.Room(&mem.slabRequestDirectory, &mem.spareDirectories, oldDirectories)
+		x.Directories = encode.Room(&mem.spareDirectories, oldDirectories)
 	}
 }
 
-// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
-//
-// To edit a message, use BorrowTo. If you replace or grow an array after CopyTo, or
-// remove an element that has one, the next CopyTo allocates all its memory again,
-// including the copy of the body.
-//
-// That lets you keep an array: set its field to nil or another slice, and don't assign
-// it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
-// no second reference beyond the length.
+// CopyTo copies the whole message into d, with its strings and bytes. Unlike BorrowTo,
+// it always allocates, and you may keep the copy or any part of it.
 func (m *Request) CopyTo(d *RequestData) {
-	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
-		kept, made := encode.Span(d.Directories), uint64(0)
-		for s := &mem.slabRequestDirectory; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.Topics)
-			}
-		}
-		for s := &mem.slabRequestTopic; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.Partitions)
-			}
-		}
-		for s := &mem.slabRequestPartition; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		if kept != made || !mem.common.HasTags() {
-			d.mem = nil // the program may have taken an array out
-		}
-	}
+	d.mem = nil
 	mem, v := d.resetMemory(), *(*Request)(m) // the conversion hides this copy from vet
-	v.c.Rebase(mem.common.Copy(m.Body()))
+	mem.common.Keep()
+	v.c.Rebase(slices.Clone(m.Body()))
 	d.fill(&v, mem)
 }
 
-// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that, but passing m to a
-// client's Do releases the body.
+// BorrowTo fills d with the message, for an edit. Strings, bytes and records alias the
+// body: leave it unchanged until d is written. m may parse another body before that, but
+// passing m to a client's Do releases the body.
 //
-// Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
-// filtered, replaced or taken out of their fields.
+// BorrowTo reuses the arrays that d has made, even those that were filtered, replaced or
+// taken out of their fields. To keep a message, use CopyTo.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
@@ -373,7 +345,7 @@ func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.UnknownTags = nil
 	if v.c.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -388,7 +360,7 @@ func (d *RequestDirectoryData) fill(v RequestDirectory, mem *memoryRequest) {
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -402,7 +374,7 @@ func (d *RequestTopicData) fill(v RequestTopic, mem *memoryRequest) {
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -412,7 +384,7 @@ func (d *RequestPartitionData) fill(v RequestPartition, mem *memoryRequest) {
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }

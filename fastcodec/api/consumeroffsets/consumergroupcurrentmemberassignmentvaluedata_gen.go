@@ -4,6 +4,7 @@ package consumeroffsets
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
@@ -182,7 +183,7 @@ type memoryConsumerGroupCurrentMemberAssignmentValue struct {
 //go:noinline
 func (x *ConsumerGroupCurrentMemberAssignmentValueData) resetMemory() *memoryConsumerGroupCurrentMemberAssignmentValue {
 	mem := encode.Hidden(x.mem)
-	if mem == nil || mem.owner != x || mem.common.Shared {
+	if mem == nil || mem.owner != x || mem.common.Kept {
 		x.mem = []memoryConsumerGroupCurrentMemberAssignmentValue{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
@@ -193,21 +194,21 @@ func (x *ConsumerGroupCurrentMemberAssignmentValueData) resetMemory() *memoryCon
 	if mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition.Large != nil {
 		encode.Park(&mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition, &mem.common)
 	}
-	mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition.Used, mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition.Old, mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition.Gaps = mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition.Used[:0], nil, 0
+	mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition.Used = mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition.Used[:0]
 	if mem.slabInt32.Large != nil {
 		encode.Park(&mem.slabInt32, &mem.common)
 	}
-	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
+	mem.slabInt32.Used = mem.slabInt32.Used[:0]
 	return mem
 }
 
 // Reset gives x the values of [NewConsumerGroupCurrentMemberAssignmentValueData], and
 // forgets the bodies that x borrows from. The arrays that x made are no longer valid;
-// slices that were assigned to it are left alone.
+// those of CopyTo and those that you assigned are left alone.
 //
-// It keeps the memory of CopyTo and BorrowTo, and leaves room to append to
-// AssignedPartitions and PartitionsPendingRevocation. Appending to any other array
-// allocates, unless you use arena.Append.
+// It keeps the memory of BorrowTo, and leaves room to append to AssignedPartitions and
+// PartitionsPendingRevocation. Appending to any other array allocates, unless you use
+// arena.Append.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
@@ -215,8 +216,6 @@ func (x *ConsumerGroupCurrentMemberAssignmentValueData) Reset() {
 	mem := encode.Hidden(x.mem)
 	if mem == nil || mem.owner != x || mem.common.Parsed {
 		mem = x.resetMemory()
-	} else {
-		mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition.Old = nil
 	}
 	oldAssignedPartitions := len(x.AssignedPartitions)
 	oldPartitionsPendingRevocation := len(x.PartitionsPendingRevocation)
@@ -224,54 +223,29 @@ func (x *ConsumerGroupCurrentMemberAssignmentValueData) Reset() {
 	*x = ConsumerGroupCurrentMemberAssignmentValueData{}
 	x.mem = kept
 	if oldAssignedPartitions > 0 || mem.spareAssignedPartitions.Used != nil {
-		x.AssignedPartitions = encode.Room(&mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition, &mem.spareAssignedPartitions, oldAssignedPartitions)
+		x.AssignedPartitions = encode.Room(&mem.spareAssignedPartitions, oldAssignedPartitions)
 	}
 	if oldPartitionsPendingRevocation > 0 || mem.sparePartitionsPendingRevocation.Used != nil {
-		x.PartitionsPendingRevocation = encode.Room(&mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition, &mem.sparePartitionsPendingRevocation, oldPartitionsPendingRevocation)
+		x.PartitionsPendingRevocation = encode.Room(&mem.sparePartitionsPendingRevocation, oldPartitionsPendingRevocation)
 	}
 }
 
-// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
-//
-// To edit a message, use BorrowTo. If you replace or grow an array after CopyTo, or
-// remove an element that has one, the next CopyTo allocates all its memory again,
-// including the copy of the body.
-//
-// That lets you keep an array: set its field to nil or another slice, and don't assign
-// it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
-// no second reference beyond the length.
+// CopyTo copies the whole message into d, with its strings and bytes. Unlike BorrowTo,
+// it always allocates, and you may keep the copy or any part of it.
 func (m *ConsumerGroupCurrentMemberAssignmentValue) CopyTo(d *ConsumerGroupCurrentMemberAssignmentValueData) {
-	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
-		kept, made := encode.Span(d.AssignedPartitions)+encode.Span(d.PartitionsPendingRevocation), uint64(0)
-		for s := &mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.Partitions) + encode.Span(x.AssignmentEpochs)
-			}
-		}
-		for s := &mem.slabInt32; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		if kept != made || !mem.common.HasTags() {
-			d.mem = nil // the program may have taken an array out
-		}
-	}
+	d.mem = nil
 	mem, v := d.resetMemory(), *(*ConsumerGroupCurrentMemberAssignmentValue)(m) // the conversion hides this copy from vet
-	v.c.Rebase(mem.common.Copy(m.Body()))
+	mem.common.Keep()
+	v.c.Rebase(slices.Clone(m.Body()))
 	d.fill(&v, mem)
 }
 
-// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that, but passing m to a
-// client's Do releases the body.
+// BorrowTo fills d with the message, for an edit. Strings, bytes and records alias the
+// body: leave it unchanged until d is written. m may parse another body before that, but
+// passing m to a client's Do releases the body.
 //
-// Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
-// filtered, replaced or taken out of their fields.
+// BorrowTo reuses the arrays that d has made, even those that were filtered, replaced or
+// taken out of their fields. To keep a message, use CopyTo.
 func (m *ConsumerGroupCurrentMemberAssignmentValue) BorrowTo(d *ConsumerGroupCurrentMemberAssignmentValueData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
@@ -293,7 +267,7 @@ func (d *ConsumerGroupCurrentMemberAssignmentValueData) fill(v *ConsumerGroupCur
 	d.UnknownTags = nil
 	if v.c.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -311,7 +285,7 @@ func (d *ConsumerGroupCurrentMemberAssignmentValueTopicPartitionData) fill(v Con
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }

@@ -4,6 +4,7 @@ package consumeroffsets
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
@@ -228,7 +229,7 @@ type memoryConsumerGroupMemberMetadataValue struct {
 //go:noinline
 func (x *ConsumerGroupMemberMetadataValueData) resetMemory() *memoryConsumerGroupMemberMetadataValue {
 	mem := encode.Hidden(x.mem)
-	if mem == nil || mem.owner != x || mem.common.Shared {
+	if mem == nil || mem.owner != x || mem.common.Kept {
 		x.mem = []memoryConsumerGroupMemberMetadataValue{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
@@ -240,26 +241,25 @@ func (x *ConsumerGroupMemberMetadataValueData) resetMemory() *memoryConsumerGrou
 	if mem.slabString.Large != nil {
 		encode.Park(&mem.slabString, &mem.common)
 	}
-	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0
+	mem.slabString.Used = mem.slabString.Used[:0]
 	if mem.slabConsumerGroupMemberMetadataValueClassicMemberMetadata.Large != nil {
 		encode.Park(&mem.slabConsumerGroupMemberMetadataValueClassicMemberMetadata, &mem.common)
 	}
-	mem.slabConsumerGroupMemberMetadataValueClassicMemberMetadata.Used, mem.slabConsumerGroupMemberMetadataValueClassicMemberMetadata.Old, mem.slabConsumerGroupMemberMetadataValueClassicMemberMetadata.Gaps = mem.slabConsumerGroupMemberMetadataValueClassicMemberMetadata.Used[:0], nil, 0
+	mem.slabConsumerGroupMemberMetadataValueClassicMemberMetadata.Used = mem.slabConsumerGroupMemberMetadataValueClassicMemberMetadata.Used[:0]
 	clear(mem.slabConsumerGroupMemberMetadataValueSupportedProtocol.Used)
 	if mem.slabConsumerGroupMemberMetadataValueSupportedProtocol.Large != nil {
 		encode.Park(&mem.slabConsumerGroupMemberMetadataValueSupportedProtocol, &mem.common)
 	}
-	mem.slabConsumerGroupMemberMetadataValueSupportedProtocol.Used, mem.slabConsumerGroupMemberMetadataValueSupportedProtocol.Old, mem.slabConsumerGroupMemberMetadataValueSupportedProtocol.Gaps = mem.slabConsumerGroupMemberMetadataValueSupportedProtocol.Used[:0], nil, 0
+	mem.slabConsumerGroupMemberMetadataValueSupportedProtocol.Used = mem.slabConsumerGroupMemberMetadataValueSupportedProtocol.Used[:0]
 	return mem
 }
 
 // Reset gives x the values of [NewConsumerGroupMemberMetadataValueData], and forgets the
-// bodies that x borrows from. The arrays that x made are no longer valid; slices that
-// were assigned to it are left alone.
+// bodies that x borrows from. The arrays that x made are no longer valid; those of
+// CopyTo and those that you assigned are left alone.
 //
-// It keeps the memory of CopyTo and BorrowTo, and leaves room to append to
-// SubscribedTopicNames. Appending to any other array allocates, unless you use
-// arena.Append.
+// It keeps the memory of BorrowTo, and leaves room to append to SubscribedTopicNames.
+// Appending to any other array allocates, unless you use arena.Append.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
@@ -267,8 +267,6 @@ func (x *ConsumerGroupMemberMetadataValueData) Reset() {
 	mem := encode.Hidden(x.mem)
 	if mem == nil || mem.owner != x || mem.common.Parsed {
 		mem = x.resetMemory()
-	} else {
-		mem.slabString.Old = nil
 	}
 	oldSubscribedTopicNames := len(x.SubscribedTopicNames)
 	kept := x.mem
@@ -281,55 +279,26 @@ func (x *ConsumerGroupMemberMetadataValueData) Reset() {
 	x.ClassicMemberMetadata = new(ConsumerGroupMemberMetadataValueClassicMemberMetadataData)
 	x.mem = kept
 	if oldSubscribedTopicNames > 0 || mem.spareSubscribedTopicNames.Used != nil {
-		x.SubscribedTopicNames = encode.Room(&mem.slabString, &mem.spareSubscribedTopicNames, oldSubscribedTopicNames)
+		x.SubscribedTopicNames = encode.Room(&mem.spareSubscribedTopicNames, oldSubscribedTopicNames)
 	}
 }
 
-// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
-//
-// To edit a message, use BorrowTo. If you replace or grow an array after CopyTo, or
-// remove an element that has one, the next CopyTo allocates all its memory again,
-// including the copy of the body.
-//
-// That lets you keep an array: set its field to nil or another slice, and don't assign
-// it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
-// no second reference beyond the length.
+// CopyTo copies the whole message into d, with its strings and bytes. Unlike BorrowTo,
+// it always allocates, and you may keep the copy or any part of it.
 func (m *ConsumerGroupMemberMetadataValue) CopyTo(d *ConsumerGroupMemberMetadataValueData) {
-	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
-		kept, made := encode.Span(d.SubscribedTopicNames)+encode.SpanOf(d.ClassicMemberMetadata), uint64(0)
-		for s := &mem.slabString; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		for s := &mem.slabConsumerGroupMemberMetadataValueClassicMemberMetadata; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.SupportedProtocols)
-			}
-		}
-		for s := &mem.slabConsumerGroupMemberMetadataValueSupportedProtocol; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		if kept != made || !mem.common.HasTags() {
-			d.mem = nil // the program may have taken an array out
-		}
-	}
+	d.mem = nil
 	mem, v := d.resetMemory(), *(*ConsumerGroupMemberMetadataValue)(m) // the conversion hides this copy from vet
-	v.c.Rebase(mem.common.Copy(m.Body()))
+	mem.common.Keep()
+	v.c.Rebase(slices.Clone(m.Body()))
 	d.fill(&v, mem)
 }
 
-// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that, but passing m to a
-// client's Do releases the body.
+// BorrowTo fills d with the message, for an edit. Strings, bytes and records alias the
+// body: leave it unchanged until d is written. m may parse another body before that, but
+// passing m to a client's Do releases the body.
 //
-// Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
-// filtered, replaced or taken out of their fields.
+// BorrowTo reuses the arrays that d has made, even those that were filtered, replaced or
+// taken out of their fields. To keep a message, use CopyTo.
 func (m *ConsumerGroupMemberMetadataValue) BorrowTo(d *ConsumerGroupMemberMetadataValueData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
@@ -360,7 +329,7 @@ func (d *ConsumerGroupMemberMetadataValueData) fill(v *ConsumerGroupMemberMetada
 	d.UnknownTags = nil
 	if v.c.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -374,7 +343,7 @@ func (d *ConsumerGroupMemberMetadataValueClassicMemberMetadataData) fill(v Consu
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -385,7 +354,7 @@ func (d *ConsumerGroupMemberMetadataValueSupportedProtocolData) fill(v ConsumerG
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }

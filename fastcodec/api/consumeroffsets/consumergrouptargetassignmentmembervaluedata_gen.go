@@ -4,6 +4,7 @@ package consumeroffsets
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
@@ -129,7 +130,7 @@ type memoryConsumerGroupTargetAssignmentMemberValue struct {
 //go:noinline
 func (x *ConsumerGroupTargetAssignmentMemberValueData) resetMemory() *memoryConsumerGroupTargetAssignmentMemberValue {
 	mem := encode.Hidden(x.mem)
-	if mem == nil || mem.owner != x || mem.common.Shared {
+	if mem == nil || mem.owner != x || mem.common.Kept {
 		x.mem = []memoryConsumerGroupTargetAssignmentMemberValue{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
@@ -140,20 +141,20 @@ func (x *ConsumerGroupTargetAssignmentMemberValueData) resetMemory() *memoryCons
 	if mem.slabConsumerGroupTargetAssignmentMemberValueTopic.Large != nil {
 		encode.Park(&mem.slabConsumerGroupTargetAssignmentMemberValueTopic, &mem.common)
 	}
-	mem.slabConsumerGroupTargetAssignmentMemberValueTopic.Used, mem.slabConsumerGroupTargetAssignmentMemberValueTopic.Old, mem.slabConsumerGroupTargetAssignmentMemberValueTopic.Gaps = mem.slabConsumerGroupTargetAssignmentMemberValueTopic.Used[:0], nil, 0
+	mem.slabConsumerGroupTargetAssignmentMemberValueTopic.Used = mem.slabConsumerGroupTargetAssignmentMemberValueTopic.Used[:0]
 	if mem.slabInt32.Large != nil {
 		encode.Park(&mem.slabInt32, &mem.common)
 	}
-	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
+	mem.slabInt32.Used = mem.slabInt32.Used[:0]
 	return mem
 }
 
 // Reset gives x the values of [NewConsumerGroupTargetAssignmentMemberValueData], and
 // forgets the bodies that x borrows from. The arrays that x made are no longer valid;
-// slices that were assigned to it are left alone.
+// those of CopyTo and those that you assigned are left alone.
 //
-// It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Topics.
-// Appending to any other array allocates, unless you use arena.Append.
+// It keeps the memory of BorrowTo, and leaves room to append to Topics. Appending to any
+// other array allocates, unless you use arena.Append.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
@@ -161,59 +162,32 @@ func (x *ConsumerGroupTargetAssignmentMemberValueData) Reset() {
 	mem := encode.Hidden(x.mem)
 	if mem == nil || mem.owner != x || mem.common.Parsed {
 		mem = x.resetMemory()
-	} else {
-		mem.slabConsumerGroupTargetAssignmentMemberValueTopic.Old = nil
 	}
 	oldTopics := len(x.Topics)
 	kept := x.mem
 	*x = ConsumerGroupTargetAssignmentMemberValueData{}
 	x.mem = kept
 	if oldTopics > 0 || mem.spareTopics.Used != nil {
-		x.Topics = encode.Room(&mem.slabConsumerGroupTargetAssignmentMemberValueTopic, &mem.spareTopics, oldTopics)
+		x.Topics = encode.Room(&mem.spareTopics, oldTopics)
 	}
 }
 
-// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
-//
-// To edit a message, use BorrowTo. If you replace or grow an array after CopyTo, or
-// remove an element that has one, the next CopyTo allocates all its memory again,
-// including the copy of the body.
-//
-// That lets you keep an array: set its field to nil or another slice, and don't assign
-// it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
-// no second reference beyond the length.
+// CopyTo copies the whole message into d, with its strings and bytes. Unlike BorrowTo,
+// it always allocates, and you may keep the copy or any part of it.
 func (m *ConsumerGroupTargetAssignmentMemberValue) CopyTo(d *ConsumerGroupTargetAssignmentMemberValueData) {
-	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
-		kept, made := encode.Span(d.Topics), uint64(0)
-		for s := &mem.slabConsumerGroupTargetAssignmentMemberValueTopic; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.Partitions)
-			}
-		}
-		for s := &mem.slabInt32; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		if kept != made || !mem.common.HasTags() {
-			d.mem = nil // the program may have taken an array out
-		}
-	}
+	d.mem = nil
 	mem, v := d.resetMemory(), *(*ConsumerGroupTargetAssignmentMemberValue)(m) // the conversion hides this copy from vet
-	v.c.Rebase(mem.common.Copy(m.Body()))
+	mem.common.Keep()
+	v.c.Rebase(slices.Clone(m.Body()))
 	d.fill(&v, mem)
 }
 
-// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that, but passing m to a
-// client's Do releases the body.
+// BorrowTo fills d with the message, for an edit. Strings, bytes and records alias the
+// body: leave it unchanged until d is written. m may parse another body before that, but
+// passing m to a client's Do releases the body.
 //
-// Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
-// filtered, replaced or taken out of their fields.
+// BorrowTo reuses the arrays that d has made, even those that were filtered, replaced or
+// taken out of their fields. To keep a message, use CopyTo.
 func (m *ConsumerGroupTargetAssignmentMemberValue) BorrowTo(d *ConsumerGroupTargetAssignmentMemberValueData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
@@ -228,7 +202,7 @@ func (d *ConsumerGroupTargetAssignmentMemberValueData) fill(v *ConsumerGroupTarg
 	d.UnknownTags = nil
 	if v.c.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -242,7 +216,7 @@ func (d *ConsumerGroupTargetAssignmentMemberValueTopicData) fill(v ConsumerGroup
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }

@@ -4,6 +4,7 @@ package consumeroffsets
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
@@ -229,7 +230,7 @@ type memoryGroupMetadataValue struct {
 //go:noinline
 func (x *GroupMetadataValueData) resetMemory() *memoryGroupMetadataValue {
 	mem := encode.Hidden(x.mem)
-	if mem == nil || mem.owner != x || mem.common.Shared {
+	if mem == nil || mem.owner != x || mem.common.Kept {
 		x.mem = []memoryGroupMetadataValue{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
@@ -238,15 +239,15 @@ func (x *GroupMetadataValueData) resetMemory() *memoryGroupMetadataValue {
 	if mem.slabGroupMetadataValueMember.Large != nil {
 		encode.Park(&mem.slabGroupMetadataValueMember, &mem.common)
 	}
-	mem.slabGroupMetadataValueMember.Used, mem.slabGroupMetadataValueMember.Old, mem.slabGroupMetadataValueMember.Gaps = mem.slabGroupMetadataValueMember.Used[:0], nil, 0
+	mem.slabGroupMetadataValueMember.Used = mem.slabGroupMetadataValueMember.Used[:0]
 	return mem
 }
 
 // Reset gives x the values of [NewGroupMetadataValueData], and forgets the bodies that x
-// borrows from. The arrays that x made are no longer valid; slices that were assigned to
-// it are left alone.
+// borrows from. The arrays that x made are no longer valid; those of CopyTo and those
+// that you assigned are left alone.
 //
-// It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Members.
+// It keeps the memory of BorrowTo, and leaves room to append to Members.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
@@ -254,8 +255,6 @@ func (x *GroupMetadataValueData) Reset() {
 	mem := encode.Hidden(x.mem)
 	if mem == nil || mem.owner != x || mem.common.Parsed {
 		mem = x.resetMemory()
-	} else {
-		mem.slabGroupMetadataValueMember.Old = nil
 	}
 	oldMembers := len(x.Members)
 	kept := x.mem
@@ -265,43 +264,26 @@ func (x *GroupMetadataValueData) Reset() {
 	x.CurrentStateTimestamp = -1
 	x.mem = kept
 	if oldMembers > 0 || mem.spareMembers.Used != nil {
-		x.Members = encode.Room(&mem.slabGroupMetadataValueMember, &mem.spareMembers, oldMembers)
+		x.Members = encode.Room(&mem.spareMembers, oldMembers)
 	}
 }
 
-// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
-//
-// To edit a message, use BorrowTo. If you replace or grow an array after CopyTo, or
-// remove an element that has one, the next CopyTo allocates all its memory again,
-// including the copy of the body.
-//
-// That lets you keep an array: set its field to nil or another slice, and don't assign
-// it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
-// no second reference beyond the length.
+// CopyTo copies the whole message into d, with its strings and bytes. Unlike BorrowTo,
+// it always allocates, and you may keep the copy or any part of it.
 func (m *GroupMetadataValue) CopyTo(d *GroupMetadataValueData) {
-	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
-		kept, made := encode.Span(d.Members), uint64(0)
-		for s := &mem.slabGroupMetadataValueMember; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		if kept != made || !mem.common.HasTags() {
-			d.mem = nil // the program may have taken an array out
-		}
-	}
+	d.mem = nil
 	mem, v := d.resetMemory(), *(*GroupMetadataValue)(m) // the conversion hides this copy from vet
-	v.c.Rebase(mem.common.Copy(m.Body()))
+	mem.common.Keep()
+	v.c.Rebase(slices.Clone(m.Body()))
 	d.fill(&v, mem)
 }
 
-// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that, but passing m to a
-// client's Do releases the body.
+// BorrowTo fills d with the message, for an edit. Strings, bytes and records alias the
+// body: leave it unchanged until d is written. m may parse another body before that, but
+// passing m to a client's Do releases the body.
 //
-// Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
-// filtered, replaced or taken out of their fields.
+// BorrowTo reuses the arrays that d has made, even those that were filtered, replaced or
+// taken out of their fields. To keep a message, use CopyTo.
 func (m *GroupMetadataValue) BorrowTo(d *GroupMetadataValueData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
@@ -321,7 +303,7 @@ func (d *GroupMetadataValueData) fill(v *GroupMetadataValue, mem *memoryGroupMet
 	d.UnknownTags = nil
 	if v.c.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -338,7 +320,7 @@ func (d *GroupMetadataValueMemberData) fill(v GroupMetadataValueMember, mem *mem
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }

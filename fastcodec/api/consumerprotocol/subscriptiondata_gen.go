@@ -4,6 +4,7 @@ package consumerprotocol
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
@@ -140,7 +141,7 @@ type memorySubscription struct {
 //go:noinline
 func (x *SubscriptionData) resetMemory() *memorySubscription {
 	mem := encode.Hidden(x.mem)
-	if mem == nil || mem.owner != x || mem.common.Shared {
+	if mem == nil || mem.owner != x || mem.common.Kept {
 		x.mem = []memorySubscription{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
@@ -149,24 +150,24 @@ func (x *SubscriptionData) resetMemory() *memorySubscription {
 	if mem.slabString.Large != nil {
 		encode.Park(&mem.slabString, &mem.common)
 	}
-	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0
+	mem.slabString.Used = mem.slabString.Used[:0]
 	clear(mem.slabSubscriptionOwnedPartition.Used)
 	if mem.slabSubscriptionOwnedPartition.Large != nil {
 		encode.Park(&mem.slabSubscriptionOwnedPartition, &mem.common)
 	}
-	mem.slabSubscriptionOwnedPartition.Used, mem.slabSubscriptionOwnedPartition.Old, mem.slabSubscriptionOwnedPartition.Gaps = mem.slabSubscriptionOwnedPartition.Used[:0], nil, 0
+	mem.slabSubscriptionOwnedPartition.Used = mem.slabSubscriptionOwnedPartition.Used[:0]
 	if mem.slabInt32.Large != nil {
 		encode.Park(&mem.slabInt32, &mem.common)
 	}
-	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
+	mem.slabInt32.Used = mem.slabInt32.Used[:0]
 	return mem
 }
 
 // Reset gives x the values of [NewSubscriptionData], and forgets the bodies that x
-// borrows from. The arrays that x made are no longer valid; slices that were assigned to
-// it are left alone.
+// borrows from. The arrays that x made are no longer valid; those of CopyTo and those
+// that you assigned are left alone.
 //
-// It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Topics and
+// It keeps the memory of BorrowTo, and leaves room to append to Topics and
 // OwnedPartitions. Appending to any other array allocates, unless you use arena.Append.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
@@ -175,9 +176,6 @@ func (x *SubscriptionData) Reset() {
 	mem := encode.Hidden(x.mem)
 	if mem == nil || mem.owner != x || mem.common.Parsed {
 		mem = x.resetMemory()
-	} else {
-		mem.slabString.Old = nil
-		mem.slabSubscriptionOwnedPartition.Old = nil
 	}
 	oldTopics := len(x.Topics)
 	oldOwnedPartitions := len(x.OwnedPartitions)
@@ -186,58 +184,29 @@ func (x *SubscriptionData) Reset() {
 	x.GenerationID = -1
 	x.mem = kept
 	if oldTopics > 0 || mem.spareTopics.Used != nil {
-		x.Topics = encode.Room(&mem.slabString, &mem.spareTopics, oldTopics)
+		x.Topics = encode.Room(&mem.spareTopics, oldTopics)
 	}
 	if oldOwnedPartitions > 0 || mem.spareOwnedPartitions.Used != nil {
-		x.OwnedPartitions = encode.Room(&mem.slabSubscriptionOwnedPartition, &mem.spareOwnedPartitions, oldOwnedPartitions)
+		x.OwnedPartitions = encode.Room(&mem.spareOwnedPartitions, oldOwnedPartitions)
 	}
 }
 
-// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
-//
-// To edit a message, use BorrowTo. If you replace or grow an array after CopyTo, or
-// remove an element that has one, the next CopyTo allocates all its memory again,
-// including the copy of the body.
-//
-// That lets you keep an array: set its field to nil or another slice, and don't assign
-// it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
-// no second reference beyond the length.
+// CopyTo copies the whole message into d, with its strings and bytes. Unlike BorrowTo,
+// it always allocates, and you may keep the copy or any part of it.
 func (m *Subscription) CopyTo(d *SubscriptionData) {
-	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
-		kept, made := encode.Span(d.Topics)+encode.Span(d.OwnedPartitions), uint64(0)
-		for s := &mem.slabString; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		for s := &mem.slabSubscriptionOwnedPartition; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.Partitions)
-			}
-		}
-		for s := &mem.slabInt32; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		if kept != made || !mem.common.HasTags() {
-			d.mem = nil // the program may have taken an array out
-		}
-	}
+	d.mem = nil
 	mem, v := d.resetMemory(), *(*Subscription)(m) // the conversion hides this copy from vet
-	v.c.Rebase(mem.common.Copy(m.Body()))
+	mem.common.Keep()
+	v.c.Rebase(slices.Clone(m.Body()))
 	d.fill(&v, mem)
 }
 
-// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that, but passing m to a
-// client's Do releases the body.
+// BorrowTo fills d with the message, for an edit. Strings, bytes and records alias the
+// body: leave it unchanged until d is written. m may parse another body before that, but
+// passing m to a client's Do releases the body.
 //
-// Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
-// filtered, replaced or taken out of their fields.
+// BorrowTo reuses the arrays that d has made, even those that were filtered, replaced or
+// taken out of their fields. To keep a message, use CopyTo.
 func (m *Subscription) BorrowTo(d *SubscriptionData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())

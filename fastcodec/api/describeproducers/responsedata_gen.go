@@ -4,6 +4,7 @@ package describeproducers
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
@@ -29,10 +30,15 @@ func NewResponseData() ResponseData { return ResponseData{} }
 
 // AddPartition appends the result of [NewResponsePartitionData] to its topic. If x lacks
 // the topic, it appends a ResponseTopicData first. The result is valid until the next
-// call. It keeps the slice topic, so leave that unchanged until x is written. Rename or
-// replace topics only after the last call. It overwrites no partition of another topic
-// of x, and never writes to an array of partitions that you made. It adds topics as
-// append does.
+// call. It keeps the slice topic, so leave that unchanged until x is written. It
+// overwrites no partition of another topic of x, and never writes to an array of
+// partitions that you made. It adds topics as append does.
+//
+// Hold x by pointer while you add, since each copy of x may have to copy all topics.
+// Rename or replace topics only after the last call: AddPartition can overlook such a
+// topic, and then panics with the build tag kafkawiredebug. Add each partition only
+// once: Kafka refuses one that a request lists twice, or silently drops its first entry,
+// as in Produce.
 //
 // To set other fields of a topic, or to list it twice, append it to Topics just before
 // its partitions: AddPartition fills it if given the same topic.
@@ -94,7 +100,7 @@ func (x *ResponseData) addFirst(topic []byte) *ResponsePartitionData {
 func (x *ResponseData) addAnywhere(topic []byte) (p *ResponsePartitionData) {
 	mem, n := encode.Hidden(x.mem), len(x.Topics)
 	t := &x.Topics[n-1]
-	if mem == nil || mem.owner != x || mem.common.Copied || n == cap(x.Topics) || len(mem.slabResponsePartition.Used) == cap(mem.slabResponsePartition.Used) {
+	if mem == nil || mem.owner != x || mem.common.Kept || n == cap(x.Topics) || len(mem.slabResponsePartition.Used) == cap(mem.slabResponsePartition.Used) {
 		t = x.topicFor(topic)
 	} else if !encode.Equal(t.Topic, topic) {
 		i := x.findTopic(mem, false, topic)
@@ -122,11 +128,8 @@ func (x *ResponseData) topicFor(topic []byte) *ResponseTopicData {
 	mem := encode.Hidden(x.mem)
 	if mem != nil && mem.owner != x {
 		mem = x.adopt(mem)
-	} else if mem != nil && mem.common.Copied {
-		mem.common.Shared = true
-		if mem.first != nil {
-			mem.first = encode.Hidden(x.Topics)
-		}
+	} else if mem != nil && mem.first != nil {
+		mem.first = encode.Hidden(x.Topics)
 	}
 	i := len(x.Topics) - 1
 	if i < 0 || !encode.Equal(x.Topics[i].Topic, topic) {
@@ -146,8 +149,7 @@ func (x *ResponseData) topicFor(topic []byte) *ResponseTopicData {
 // partition of another topic of x, and never writes to an array of partitions that you
 // made. It adds topics as append does.
 //
-// Begin with Reset or BorrowTo. If you add partitions after CopyTo, the next Reset,
-// CopyTo or BorrowTo allocates.
+// Begin with Reset or BorrowTo. After CopyTo, it allocates.
 func (x *ResponseData) AddPartitionOf(v ResponsePartition) *ResponsePartitionData {
 	var t *ResponseTopicData
 	mem := encode.Hidden(x.mem)
@@ -206,17 +208,17 @@ func (x *ResponseData) addToParsed(v ResponseTopic) (*ResponsePartitionData, *me
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 	return d.moveTo(encode.Take(&mem.slabResponsePartition, min(4*v.Partitions().Len(), 16))[:0]), mem
 }
 
 func (x *ResponseData) findTopic(mem *memoryResponse, parsed bool, topic []byte) int {
-	if len(x.Topics) > encode.FewTopics {
+	if encode.NeedsTable(len(x.Topics)) {
 		if mem == nil {
 			mem = x.resetMemory()
-			mem.common.KeepArrays()
+			mem.common.Keep()
 			mem.first = &x.Topics[0]
 		} else if !parsed {
 			mem.topics.From(nil)
@@ -259,10 +261,7 @@ func (x *ResponseData) grow(t *ResponseTopicData) *ResponsePartitionData {
 	}
 	var room []ResponsePartitionData
 	switch mem, n := encode.Hidden(x.mem), len(x.Topics); {
-	case mem == nil || mem.common.Copied:
-		if mem != nil {
-			mem.common.Shared = true
-		}
+	case mem == nil || mem.common.Kept:
 		if n > 2 && cap(t.Partitions) == 0 { // a new topic is probably like the two before it
 			room = encode.Make[ResponsePartitionData](min(len(x.Topics[n-2].Partitions), len(x.Topics[n-3].Partitions)))
 		} else {
@@ -312,12 +311,12 @@ func (x *ResponseData) dropWaste(mem *memoryResponse) {
 func (x *ResponseData) addTopic() *ResponseTopicData {
 	n := len(x.Topics)
 	if n == cap(x.Topics) {
-		if mem := encode.Hidden(x.mem); mem != nil && !mem.common.Copied {
+		if mem := encode.Hidden(x.mem); mem != nil && !mem.common.Kept {
 			x.Topics = encode.Grow(&mem.slabResponseTopic, x.Topics)
 		} else {
 			x.Topics = encode.Grow(nil, x.Topics)
 			if mem != nil && mem.first != nil {
-				mem.first = &x.Topics[0]
+				mem.first = encode.Hidden(x.Topics)
 			}
 		}
 	}
@@ -546,7 +545,7 @@ type memoryResponse struct {
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
 	mem := encode.Hidden(x.mem)
-	if mem == nil || mem.owner != x || mem.common.Shared {
+	if mem == nil || mem.owner != x || mem.common.Kept {
 		x.mem = []memoryResponse{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
@@ -560,24 +559,24 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	if mem.slabResponseTopic.Large != nil {
 		encode.Park(&mem.slabResponseTopic, &mem.common)
 	}
-	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
+	mem.slabResponseTopic.Used = mem.slabResponseTopic.Used[:0]
 	if mem.slabResponsePartition.Large != nil {
 		encode.Park(&mem.slabResponsePartition, &mem.common)
 	}
-	mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
+	mem.slabResponsePartition.Used = mem.slabResponsePartition.Used[:0]
 	if mem.slabResponseActiveProducer.Large != nil {
 		encode.Park(&mem.slabResponseActiveProducer, &mem.common)
 	}
-	mem.slabResponseActiveProducer.Used, mem.slabResponseActiveProducer.Old, mem.slabResponseActiveProducer.Gaps = mem.slabResponseActiveProducer.Used[:0], nil, 0
+	mem.slabResponseActiveProducer.Used = mem.slabResponseActiveProducer.Used[:0]
 	return mem
 }
 
 // Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
-// from. The arrays that x made are no longer valid; slices that were assigned to it are
-// left alone.
+// from. The arrays that x made are no longer valid; those of CopyTo and those that you
+// assigned are left alone.
 //
-// It keeps the memory of CopyTo, BorrowTo and AddPartition, and leaves room to append to
-// Topics. Appending to any other array allocates, unless you use arena.Append.
+// It keeps the memory of BorrowTo and AddPartition, and leaves room to append to Topics.
+// Appending to any other array allocates, unless you use arena.Append.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
@@ -592,70 +591,37 @@ func (x *ResponseData) Reset() {
 		if mem.slabResponseTopic.Large != nil {
 			encode.Park(&mem.slabResponseTopic, &mem.common)
 		}
-		mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
+		mem.slabResponseTopic.Used = mem.slabResponseTopic.Used[:0]
 		if mem.slabResponsePartition.Large != nil {
 			encode.Park(&mem.slabResponsePartition, &mem.common)
 		}
-		mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
+		mem.slabResponsePartition.Used = mem.slabResponsePartition.Used[:0]
 	}
 	oldTopics := len(x.Topics)
 	kept := x.mem
 	*x = ResponseData{}
 	x.mem = kept
 	if oldTopics > 0 || mem.spareTopics.Used != nil {
-		x.Topics = encode.Room(&mem.slabResponseTopic, &mem.spareTopics, oldTopics)
+		x.Topics = encode.Room(&mem.spareTopics, oldTopics)
 	}
 }
 
-// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
-//
-// To edit a message, use BorrowTo. If you replace or grow an array after CopyTo, or
-// remove an element that has one, the next CopyTo allocates all its memory again,
-// including the copy of the body.
-//
-// That lets you keep an array: set its field to nil or another slice, and don't assign
-// it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
-// no second reference beyond the length.
+// CopyTo copies the whole message into d, with its strings and bytes. Unlike BorrowTo,
+// it always allocates, and you may keep the copy or any part of it.
 func (m *Response) CopyTo(d *ResponseData) {
-	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
-		kept, made := encode.Span(d.Topics), uint64(0)
-		for s := &mem.slabResponseTopic; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.Partitions)
-			}
-		}
-		for s := &mem.slabResponsePartition; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.ActiveProducers)
-			}
-		}
-		for s := &mem.slabResponseActiveProducer; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		if kept != made || !mem.common.HasTags() {
-			d.mem = nil // the program may have taken an array out
-		}
-	}
+	d.mem = nil
 	mem, v := d.resetMemory(), *(*Response)(m) // the conversion hides this copy from vet
-	v.c.Rebase(mem.common.Copy(m.Body()))
+	mem.common.Keep()
+	v.c.Rebase(slices.Clone(m.Body()))
 	d.fill(&v, mem)
 }
 
-// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that, but passing m to a
-// client's Do releases the body.
+// BorrowTo fills d with the message, for an edit. Strings, bytes and records alias the
+// body: leave it unchanged until d is written. m may parse another body before that, but
+// passing m to a client's Do releases the body.
 //
-// Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
-// filtered, replaced or taken out of their fields.
+// BorrowTo reuses the arrays that d has made, even those that were filtered, replaced or
+// taken out of their fields. To keep a message, use CopyTo.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
@@ -671,7 +637,7 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.UnknownTags = nil
 	if v.c.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -685,7 +651,7 @@ func (d *ResponseTopicData) fill(v ResponseTopic, mem *memoryResponse) {
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -701,7 +667,7 @@ func (d *ResponsePartitionData) fill(v ResponsePartition, mem *memoryResponse) {
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -716,7 +682,7 @@ func (d *ResponseActiveProducerData) fill(v ResponseActiveProducer, mem *memoryR
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }

@@ -4,6 +4,7 @@ package leaderandisr
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
@@ -185,7 +186,6 @@ func (x *ResponsePartitionErrorData) append(dst []byte, e *encode.Encoder) []byt
 type memoryResponse struct {
 	owner                      *ResponseData // a copy of the struct gets its own memory
 	common                     encode.Memory
-	names                      *view.Names // for CopyTo
 	slabResponsePartitionError encode.Slab[ResponsePartitionErrorData]
 	slabResponseTopic          encode.Slab[ResponseTopicData]
 	sparePartitionErrors       encode.Slab[ResponsePartitionErrorData]
@@ -195,7 +195,7 @@ type memoryResponse struct {
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
 	mem := encode.Hidden(x.mem)
-	if mem == nil || mem.owner != x || mem.common.Shared {
+	if mem == nil || mem.owner != x || mem.common.Kept {
 		x.mem = []memoryResponse{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
@@ -204,22 +204,21 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	if mem.slabResponsePartitionError.Large != nil {
 		encode.Park(&mem.slabResponsePartitionError, &mem.common)
 	}
-	mem.slabResponsePartitionError.Used, mem.slabResponsePartitionError.Old, mem.slabResponsePartitionError.Gaps = mem.slabResponsePartitionError.Used[:0], nil, 0
+	mem.slabResponsePartitionError.Used = mem.slabResponsePartitionError.Used[:0]
 	clear(mem.slabResponseTopic.Used)
 	if mem.slabResponseTopic.Large != nil {
 		encode.Park(&mem.slabResponseTopic, &mem.common)
 	}
-	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
+	mem.slabResponseTopic.Used = mem.slabResponseTopic.Used[:0]
 	return mem
 }
 
 // Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
-// from. The arrays that x made are no longer valid; slices that were assigned to it are
-// left alone.
+// from. The arrays that x made are no longer valid; those of CopyTo and those that you
+// assigned are left alone.
 //
-// It keeps the memory of CopyTo and BorrowTo, and leaves room to append to
-// PartitionErrors and Topics. Appending to any other array allocates, unless you use
-// arena.Append.
+// It keeps the memory of BorrowTo, and leaves room to append to PartitionErrors and
+// Topics. Appending to any other array allocates, unless you use arena.Append.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
@@ -227,9 +226,6 @@ func (x *ResponseData) Reset() {
 	mem := encode.Hidden(x.mem)
 	if mem == nil || mem.owner != x || mem.common.Parsed {
 		mem = x.resetMemory()
-	} else {
-		mem.slabResponsePartitionError.Old = nil
-		mem.slabResponseTopic.Old = nil
 	}
 	oldPartitionErrors := len(x.PartitionErrors)
 	oldTopics := len(x.Topics)
@@ -237,58 +233,32 @@ func (x *ResponseData) Reset() {
 	*x = ResponseData{}
 	x.mem = kept
 	if oldPartitionErrors > 0 || mem.sparePartitionErrors.Used != nil {
-		x.PartitionErrors = encode.Room(&mem.slabResponsePartitionError, &mem.sparePartitionErrors, oldPartitionErrors)
+		x.PartitionErrors = encode.Room(&mem.sparePartitionErrors, oldPartitionErrors)
 	}
 	if oldTopics > 0 || mem.spareTopics.Used != nil {
-		x.Topics = encode.Room(&mem.slabResponseTopic, &mem.spareTopics, oldTopics)
+		x.Topics = encode.Room(&mem.spareTopics, oldTopics)
 	}
 }
 
-// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
-//
-// To edit a message, use BorrowTo. If you replace or grow an array after CopyTo, or
-// remove an element that has one, the next CopyTo allocates all its memory again,
-// including the copy of the body.
-//
-// That lets you keep an array: set its field to nil or another slice, and don't assign
-// it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
-// no second reference beyond the length.
+// CopyTo copies the whole message into d, with its strings and bytes. Unlike BorrowTo,
+// it always allocates, and you may keep the copy or any part of it.
 func (m *Response) CopyTo(d *ResponseData) {
-	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
-		kept, made := encode.Span(d.PartitionErrors)+encode.Span(d.Topics), uint64(0)
-		for s := &mem.slabResponsePartitionError; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		for s := &mem.slabResponseTopic; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.Partitions)
-			}
-		}
-		if kept != made || !mem.common.HasTags() {
-			d.mem = nil // the program may have taken an array out
-		}
-	}
+	d.mem = nil
 	mem, v := d.resetMemory(), *(*Response)(m) // the conversion hides this copy from vet
 	if v.c.Named {
-		mem.names = v.c.Names.CopyTo(mem.names)
-		v.c.Names = mem.names
+		v.c.Names = v.c.Names.Clone()
 	}
-	v.c.Rebase(mem.common.Copy(m.Body()))
+	mem.common.Keep()
+	v.c.Rebase(slices.Clone(m.Body()))
 	d.fill(&v, mem)
 }
 
-// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that, but passing m to a
-// client's Do releases the body.
+// BorrowTo fills d with the message, for an edit. Strings, bytes and records alias the
+// body: leave it unchanged until d is written. m may parse another body before that, but
+// passing m to a client's Do releases the body.
 //
-// Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
-// filtered, replaced or taken out of their fields.
+// BorrowTo reuses the arrays that d has made, even those that were filtered, replaced or
+// taken out of their fields. To keep a message, use CopyTo.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
@@ -308,7 +278,7 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.UnknownTags = nil
 	if v.c.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -320,7 +290,7 @@ func (d *ResponsePartitionErrorData) fill(v ResponsePartitionError, mem *memoryR
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -334,7 +304,7 @@ func (d *ResponseTopicData) fill(v ResponseTopic, mem *memoryResponse) {
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }

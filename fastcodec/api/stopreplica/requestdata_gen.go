@@ -4,6 +4,7 @@ package stopreplica
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
@@ -346,7 +347,7 @@ type memoryRequest struct {
 //go:noinline
 func (x *RequestData) resetMemory() *memoryRequest {
 	mem := encode.Hidden(x.mem)
-	if mem == nil || mem.owner != x || mem.common.Shared {
+	if mem == nil || mem.owner != x || mem.common.Kept {
 		x.mem = []memoryRequest{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
@@ -358,35 +359,35 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	if mem.slabRequestUngroupedPartition.Large != nil {
 		encode.Park(&mem.slabRequestUngroupedPartition, &mem.common)
 	}
-	mem.slabRequestUngroupedPartition.Used, mem.slabRequestUngroupedPartition.Old, mem.slabRequestUngroupedPartition.Gaps = mem.slabRequestUngroupedPartition.Used[:0], nil, 0
+	mem.slabRequestUngroupedPartition.Used = mem.slabRequestUngroupedPartition.Used[:0]
 	clear(mem.slabRequestTopic.Used)
 	if mem.slabRequestTopic.Large != nil {
 		encode.Park(&mem.slabRequestTopic, &mem.common)
 	}
-	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
+	mem.slabRequestTopic.Used = mem.slabRequestTopic.Used[:0]
 	clear(mem.slabRequestTopicState.Used)
 	if mem.slabRequestTopicState.Large != nil {
 		encode.Park(&mem.slabRequestTopicState, &mem.common)
 	}
-	mem.slabRequestTopicState.Used, mem.slabRequestTopicState.Old, mem.slabRequestTopicState.Gaps = mem.slabRequestTopicState.Used[:0], nil, 0
+	mem.slabRequestTopicState.Used = mem.slabRequestTopicState.Used[:0]
 	if mem.slabInt32.Large != nil {
 		encode.Park(&mem.slabInt32, &mem.common)
 	}
-	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
+	mem.slabInt32.Used = mem.slabInt32.Used[:0]
 	if mem.slabRequestPartition.Large != nil {
 		encode.Park(&mem.slabRequestPartition, &mem.common)
 	}
-	mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
+	mem.slabRequestPartition.Used = mem.slabRequestPartition.Used[:0]
 	return mem
 }
 
 // Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
-// from. The arrays that x made are no longer valid; slices that were assigned to it are
-// left alone.
+// from. The arrays that x made are no longer valid; those of CopyTo and those that you
+// assigned are left alone.
 //
-// It keeps the memory of CopyTo and BorrowTo, and leaves room to append to
-// UngroupedPartitions, Topics and TopicStates. Appending to any other array allocates,
-// unless you use arena.Append.
+// It keeps the memory of BorrowTo, and leaves room to append to UngroupedPartitions,
+// Topics and TopicStates. Appending to any other array allocates, unless you use
+// arena.Append.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
@@ -394,10 +395,6 @@ func (x *RequestData) Reset() {
 	mem := encode.Hidden(x.mem)
 	if mem == nil || mem.owner != x || mem.common.Parsed {
 		mem = x.resetMemory()
-	} else {
-		mem.slabRequestUngroupedPartition.Old = nil
-		mem.slabRequestTopic.Old = nil
-		mem.slabRequestTopicState.Old = nil
 	}
 	oldUngroupedPartitions := len(x.UngroupedPartitions)
 	oldTopics := len(x.Topics)
@@ -407,73 +404,32 @@ func (x *RequestData) Reset() {
 	x.BrokerEpoch = -1
 	x.mem = kept
 	if oldUngroupedPartitions > 0 || mem.spareUngroupedPartitions.Used != nil {
-		x.UngroupedPartitions = encode.Room(&mem.slabRequestUngroupedPartition, &mem.spareUngroupedPartitions, oldUngroupedPartitions)
+		x.UngroupedPartitions = encode.Room(&mem.spareUngroupedPartitions, oldUngroupedPartitions)
 	}
 	if oldTopics > 0 || mem.spareTopics.Used != nil {
-		x.Topics = encode.Room(&mem.slabRequestTopic, &mem.spareTopics, oldTopics)
+		x.Topics = encode.Room(&mem.spareTopics, oldTopics)
 	}
 	if oldTopicStates > 0 || mem.spareTopicStates.Used != nil {
-		x.TopicStates = encode.Room(&mem.slabRequestTopicState, &mem.spareTopicStates, oldTopicStates)
+		x.TopicStates = encode.Room(&mem.spareTopicStates, oldTopicStates)
 	}
 }
 
-// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
-//
-// To edit a message, use BorrowTo. If you replace or grow an array after CopyTo, or
-// remove an element that has one, the next CopyTo allocates all its memory again,
-// including the copy of the body.
-//
-// That lets you keep an array: set its field to nil or another slice, and don't assign
-// it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
-// no second reference beyond the length.
+// CopyTo copies the whole message into d, with its strings and bytes. Unlike BorrowTo,
+// it always allocates, and you may keep the copy or any part of it.
 func (m *Request) CopyTo(d *RequestData) {
-	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
-		kept, made := encode.Span(d.UngroupedPartitions)+encode.Span(d.Topics)+encode.Span(d.TopicStates), uint64(0)
-		for s := &mem.slabRequestUngroupedPartition; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		for s := &mem.slabRequestTopic; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.Partitions)
-			}
-		}
-		for s := &mem.slabRequestTopicState; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.Partitions)
-			}
-		}
-		for s := &mem.slabInt32; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		for s := &mem.slabRequestPartition; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		if kept != made || !mem.common.HasTags() {
-			d.mem = nil // the program may have taken an array out
-		}
-	}
+	d.mem = nil
 	mem, v := d.resetMemory(), *(*Request)(m) // the conversion hides this copy from vet
-	v.c.Rebase(mem.common.Copy(m.Body()))
+	mem.common.Keep()
+	v.c.Rebase(slices.Clone(m.Body()))
 	d.fill(&v, mem)
 }
 
-// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that, but passing m to a
-// client's Do releases the body.
+// BorrowTo fills d with the message, for an edit. Strings, bytes and records alias the
+// body: leave it unchanged until d is written. m may parse another body before that, but
+// passing m to a client's Do releases the body.
 //
-// Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
-// filtered, replaced or taken out of their fields.
+// BorrowTo reuses the arrays that d has made, even those that were filtered, replaced or
+// taken out of their fields. To keep a message, use CopyTo.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
@@ -501,7 +457,7 @@ func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.UnknownTags = nil
 	if v.c.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -512,7 +468,7 @@ func (d *RequestUngroupedPartitionData) fill(v RequestUngroupedPartition, mem *m
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -526,7 +482,7 @@ func (d *RequestTopicData) fill(v RequestTopic, mem *memoryRequest) {
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -540,7 +496,7 @@ func (d *RequestTopicStateData) fill(v RequestTopicState, mem *memoryRequest) {
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -552,7 +508,7 @@ func (d *RequestPartitionData) fill(v RequestPartition, mem *memoryRequest) {
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }

@@ -4,6 +4,7 @@ package streamsgroupdescribe
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
@@ -759,7 +760,7 @@ type memoryResponse struct {
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
 	mem := encode.Hidden(x.mem)
-	if mem == nil || mem.owner != x || mem.common.Shared {
+	if mem == nil || mem.owner != x || mem.common.Kept {
 		x.mem = []memoryResponse{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
@@ -772,83 +773,83 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	if mem.slabResponseGroup.Large != nil {
 		encode.Park(&mem.slabResponseGroup, &mem.common)
 	}
-	mem.slabResponseGroup.Used, mem.slabResponseGroup.Old, mem.slabResponseGroup.Gaps = mem.slabResponseGroup.Used[:0], nil, 0
+	mem.slabResponseGroup.Used = mem.slabResponseGroup.Used[:0]
 	if mem.slabResponseTopology.Large != nil {
 		encode.Park(&mem.slabResponseTopology, &mem.common)
 	}
-	mem.slabResponseTopology.Used, mem.slabResponseTopology.Old, mem.slabResponseTopology.Gaps = mem.slabResponseTopology.Used[:0], nil, 0
+	mem.slabResponseTopology.Used = mem.slabResponseTopology.Used[:0]
 	clear(mem.slabResponseMember.Used)
 	if mem.slabResponseMember.Large != nil {
 		encode.Park(&mem.slabResponseMember, &mem.common)
 	}
-	mem.slabResponseMember.Used, mem.slabResponseMember.Old, mem.slabResponseMember.Gaps = mem.slabResponseMember.Used[:0], nil, 0
+	mem.slabResponseMember.Used = mem.slabResponseMember.Used[:0]
 	if mem.slabResponseTopologyDescription.Large != nil {
 		encode.Park(&mem.slabResponseTopologyDescription, &mem.common)
 	}
-	mem.slabResponseTopologyDescription.Used, mem.slabResponseTopologyDescription.Old, mem.slabResponseTopologyDescription.Gaps = mem.slabResponseTopologyDescription.Used[:0], nil, 0
+	mem.slabResponseTopologyDescription.Used = mem.slabResponseTopologyDescription.Used[:0]
 	clear(mem.slabResponseTopologySubtopology.Used)
 	if mem.slabResponseTopologySubtopology.Large != nil {
 		encode.Park(&mem.slabResponseTopologySubtopology, &mem.common)
 	}
-	mem.slabResponseTopologySubtopology.Used, mem.slabResponseTopologySubtopology.Old, mem.slabResponseTopologySubtopology.Gaps = mem.slabResponseTopologySubtopology.Used[:0], nil, 0
+	mem.slabResponseTopologySubtopology.Used = mem.slabResponseTopologySubtopology.Used[:0]
 	clear(mem.slabString.Used)
 	if mem.slabString.Large != nil {
 		encode.Park(&mem.slabString, &mem.common)
 	}
-	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0
+	mem.slabString.Used = mem.slabString.Used[:0]
 	clear(mem.slabResponseTopicInfo.Used)
 	if mem.slabResponseTopicInfo.Large != nil {
 		encode.Park(&mem.slabResponseTopicInfo, &mem.common)
 	}
-	mem.slabResponseTopicInfo.Used, mem.slabResponseTopicInfo.Old, mem.slabResponseTopicInfo.Gaps = mem.slabResponseTopicInfo.Used[:0], nil, 0
+	mem.slabResponseTopicInfo.Used = mem.slabResponseTopicInfo.Used[:0]
 	clear(mem.slabResponseKeyValue.Used)
 	if mem.slabResponseKeyValue.Large != nil {
 		encode.Park(&mem.slabResponseKeyValue, &mem.common)
 	}
-	mem.slabResponseKeyValue.Used, mem.slabResponseKeyValue.Old, mem.slabResponseKeyValue.Gaps = mem.slabResponseKeyValue.Used[:0], nil, 0
+	mem.slabResponseKeyValue.Used = mem.slabResponseKeyValue.Used[:0]
 	clear(mem.slabResponseUserEndpoint.Used)
 	if mem.slabResponseUserEndpoint.Large != nil {
 		encode.Park(&mem.slabResponseUserEndpoint, &mem.common)
 	}
-	mem.slabResponseUserEndpoint.Used, mem.slabResponseUserEndpoint.Old, mem.slabResponseUserEndpoint.Gaps = mem.slabResponseUserEndpoint.Used[:0], nil, 0
+	mem.slabResponseUserEndpoint.Used = mem.slabResponseUserEndpoint.Used[:0]
 	clear(mem.slabResponseTaskOffset.Used)
 	if mem.slabResponseTaskOffset.Large != nil {
 		encode.Park(&mem.slabResponseTaskOffset, &mem.common)
 	}
-	mem.slabResponseTaskOffset.Used, mem.slabResponseTaskOffset.Old, mem.slabResponseTaskOffset.Gaps = mem.slabResponseTaskOffset.Used[:0], nil, 0
+	mem.slabResponseTaskOffset.Used = mem.slabResponseTaskOffset.Used[:0]
 	clear(mem.slabResponseTaskID.Used)
 	if mem.slabResponseTaskID.Large != nil {
 		encode.Park(&mem.slabResponseTaskID, &mem.common)
 	}
-	mem.slabResponseTaskID.Used, mem.slabResponseTaskID.Old, mem.slabResponseTaskID.Gaps = mem.slabResponseTaskID.Used[:0], nil, 0
+	mem.slabResponseTaskID.Used = mem.slabResponseTaskID.Used[:0]
 	if mem.slabInt32.Large != nil {
 		encode.Park(&mem.slabInt32, &mem.common)
 	}
-	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
+	mem.slabInt32.Used = mem.slabInt32.Used[:0]
 	clear(mem.slabResponseTopologyDescriptionSubtopology.Used)
 	if mem.slabResponseTopologyDescriptionSubtopology.Large != nil {
 		encode.Park(&mem.slabResponseTopologyDescriptionSubtopology, &mem.common)
 	}
-	mem.slabResponseTopologyDescriptionSubtopology.Used, mem.slabResponseTopologyDescriptionSubtopology.Old, mem.slabResponseTopologyDescriptionSubtopology.Gaps = mem.slabResponseTopologyDescriptionSubtopology.Used[:0], nil, 0
+	mem.slabResponseTopologyDescriptionSubtopology.Used = mem.slabResponseTopologyDescriptionSubtopology.Used[:0]
 	clear(mem.slabResponseGlobalStore.Used)
 	if mem.slabResponseGlobalStore.Large != nil {
 		encode.Park(&mem.slabResponseGlobalStore, &mem.common)
 	}
-	mem.slabResponseGlobalStore.Used, mem.slabResponseGlobalStore.Old, mem.slabResponseGlobalStore.Gaps = mem.slabResponseGlobalStore.Used[:0], nil, 0
+	mem.slabResponseGlobalStore.Used = mem.slabResponseGlobalStore.Used[:0]
 	clear(mem.slabResponseTopologyDescriptionNode.Used)
 	if mem.slabResponseTopologyDescriptionNode.Large != nil {
 		encode.Park(&mem.slabResponseTopologyDescriptionNode, &mem.common)
 	}
-	mem.slabResponseTopologyDescriptionNode.Used, mem.slabResponseTopologyDescriptionNode.Old, mem.slabResponseTopologyDescriptionNode.Gaps = mem.slabResponseTopologyDescriptionNode.Used[:0], nil, 0
+	mem.slabResponseTopologyDescriptionNode.Used = mem.slabResponseTopologyDescriptionNode.Used[:0]
 	return mem
 }
 
 // Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
-// from. The arrays that x made are no longer valid; slices that were assigned to it are
-// left alone.
+// from. The arrays that x made are no longer valid; those of CopyTo and those that you
+// assigned are left alone.
 //
-// It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Groups.
-// Appending to any other array allocates, unless you use arena.Append.
+// It keeps the memory of BorrowTo, and leaves room to append to Groups. Appending to any
+// other array allocates, unless you use arena.Append.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
@@ -856,147 +857,32 @@ func (x *ResponseData) Reset() {
 	mem := encode.Hidden(x.mem)
 	if mem == nil || mem.owner != x || mem.common.Parsed {
 		mem = x.resetMemory()
-	} else {
-		mem.slabResponseGroup.Old = nil
 	}
 	oldGroups := len(x.Groups)
 	kept := x.mem
 	*x = ResponseData{}
 	x.mem = kept
 	if oldGroups > 0 || mem.spareGroups.Used != nil {
-		x.Groups = encode.Room(&mem.slabResponseGroup, &mem.spareGroups, oldGroups)
+		x.Groups = encode.Room(&mem.spareGroups, oldGroups)
 	}
 }
 
-// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
-//
-// To edit a message, use BorrowTo. If you replace or grow an array after CopyTo, or
-// remove an element that has one, the next CopyTo allocates all its memory again,
-// including the copy of the body.
-//
-// That lets you keep an array: set its field to nil or another slice, and don't assign
-// it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
-// no second reference beyond the length.
+// CopyTo copies the whole message into d, with its strings and bytes. Unlike BorrowTo,
+// it always allocates, and you may keep the copy or any part of it.
 func (m *Response) CopyTo(d *ResponseData) {
-	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
-		kept, made := encode.Span(d.Groups), uint64(0)
-		for s := &mem.slabResponseGroup; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.SpanOf(x.Topology) + encode.Span(x.Members) + encode.SpanOf(x.TopologyDescription)
-			}
-		}
-		for s := &mem.slabResponseTopology; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.Subtopologies)
-			}
-		}
-		for s := &mem.slabResponseMember; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.SpanOf(x.UserEndpoint) + encode.Span(x.ClientTags) + encode.Span(x.TaskOffsets) + encode.Span(x.TaskEndOffsets) + encode.Span(x.Assignment.ActiveTasks) + encode.Span(x.Assignment.StandbyTasks) + encode.Span(x.Assignment.WarmupTasks) + encode.Span(x.TargetAssignment.ActiveTasks) + encode.Span(x.TargetAssignment.StandbyTasks) + encode.Span(x.TargetAssignment.WarmupTasks)
-			}
-		}
-		for s := &mem.slabResponseTopologyDescription; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.Subtopologies) + encode.Span(x.GlobalStores)
-			}
-		}
-		for s := &mem.slabResponseTopologySubtopology; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.SourceTopics) + encode.Span(x.RepartitionSinkTopics) + encode.Span(x.StateChangelogTopics) + encode.Span(x.RepartitionSourceTopics)
-			}
-		}
-		for s := &mem.slabString; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		for s := &mem.slabResponseTopicInfo; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.TopicConfigs)
-			}
-		}
-		for s := &mem.slabResponseKeyValue; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		for s := &mem.slabResponseUserEndpoint; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		for s := &mem.slabResponseTaskOffset; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		for s := &mem.slabResponseTaskID; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.Partitions)
-			}
-		}
-		for s := &mem.slabInt32; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		for s := &mem.slabResponseTopologyDescriptionSubtopology; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.Nodes)
-			}
-		}
-		for s := &mem.slabResponseGlobalStore; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.Source.SourceTopics) + encode.Span(x.Source.Stores) + encode.Span(x.Source.Successors) + encode.Span(x.Processor.SourceTopics) + encode.Span(x.Processor.Stores) + encode.Span(x.Processor.Successors)
-			}
-		}
-		for s := &mem.slabResponseTopologyDescriptionNode; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.SourceTopics) + encode.Span(x.Stores) + encode.Span(x.Successors)
-			}
-		}
-		if kept != made || !mem.common.HasTags() {
-			d.mem = nil // the program may have taken an array out
-		}
-	}
+	d.mem = nil
 	mem, v := d.resetMemory(), *(*Response)(m) // the conversion hides this copy from vet
-	v.c.Rebase(mem.common.Copy(m.Body()))
+	mem.common.Keep()
+	v.c.Rebase(slices.Clone(m.Body()))
 	d.fill(&v, mem)
 }
 
-// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that, but passing m to a
-// client's Do releases the body.
+// BorrowTo fills d with the message, for an edit. Strings, bytes and records alias the
+// body: leave it unchanged until d is written. m may parse another body before that, but
+// passing m to a client's Do releases the body.
 //
-// Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
-// filtered, replaced or taken out of their fields.
+// BorrowTo reuses the arrays that d has made, even those that were filtered, replaced or
+// taken out of their fields. To keep a message, use CopyTo.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
@@ -1012,7 +898,7 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.UnknownTags = nil
 	if v.c.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -1044,7 +930,7 @@ func (d *ResponseGroupData) fill(v ResponseGroup, mem *memoryResponse) {
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -1062,7 +948,7 @@ func (d *ResponseTopologyData) fill(v ResponseTopology, mem *memoryResponse) {
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -1096,7 +982,7 @@ func (d *ResponseTopologySubtopologyData) fill(v ResponseTopologySubtopology, me
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -1112,7 +998,7 @@ func (d *ResponseTopicInfoData) fill(v ResponseTopicInfo, mem *memoryResponse) {
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -1123,7 +1009,7 @@ func (d *ResponseKeyValueData) fill(v ResponseKeyValue, mem *memoryResponse) {
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -1160,7 +1046,7 @@ func (d *ResponseMemberData) fill(v ResponseMember, mem *memoryResponse) {
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -1171,7 +1057,7 @@ func (d *ResponseUserEndpointData) fill(v ResponseUserEndpoint, mem *memoryRespo
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -1183,7 +1069,7 @@ func (d *ResponseTaskOffsetData) fill(v ResponseTaskOffset, mem *memoryResponse)
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -1204,7 +1090,7 @@ func (d *ResponseAssignmentData) fill(v ResponseAssignment, mem *memoryResponse)
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -1218,7 +1104,7 @@ func (d *ResponseTaskIDData) fill(v ResponseTaskID, mem *memoryResponse) {
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -1235,7 +1121,7 @@ func (d *ResponseTopologyDescriptionData) fill(v ResponseTopologyDescription, me
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -1249,7 +1135,7 @@ func (d *ResponseTopologyDescriptionSubtopologyData) fill(v ResponseTopologyDesc
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -1285,7 +1171,7 @@ func (d *ResponseTopologyDescriptionNodeData) fill(v ResponseTopologyDescription
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -1296,7 +1182,7 @@ func (d *ResponseGlobalStoreData) fill(v ResponseGlobalStore, mem *memoryRespons
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }

@@ -4,6 +4,7 @@ package streamsgroupheartbeat
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
@@ -546,7 +547,7 @@ type memoryRequest struct {
 //go:noinline
 func (x *RequestData) resetMemory() *memoryRequest {
 	mem := encode.Hidden(x.mem)
-	if mem == nil || mem.owner != x || mem.common.Shared {
+	if mem == nil || mem.owner != x || mem.common.Kept {
 		x.mem = []memoryRequest{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
@@ -558,63 +559,63 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	if mem.slabRequestTopology.Large != nil {
 		encode.Park(&mem.slabRequestTopology, &mem.common)
 	}
-	mem.slabRequestTopology.Used, mem.slabRequestTopology.Old, mem.slabRequestTopology.Gaps = mem.slabRequestTopology.Used[:0], nil, 0
+	mem.slabRequestTopology.Used = mem.slabRequestTopology.Used[:0]
 	clear(mem.slabRequestTaskID.Used)
 	if mem.slabRequestTaskID.Large != nil {
 		encode.Park(&mem.slabRequestTaskID, &mem.common)
 	}
-	mem.slabRequestTaskID.Used, mem.slabRequestTaskID.Old, mem.slabRequestTaskID.Gaps = mem.slabRequestTaskID.Used[:0], nil, 0
+	mem.slabRequestTaskID.Used = mem.slabRequestTaskID.Used[:0]
 	clear(mem.slabRequestUserEndpoint.Used)
 	if mem.slabRequestUserEndpoint.Large != nil {
 		encode.Park(&mem.slabRequestUserEndpoint, &mem.common)
 	}
-	mem.slabRequestUserEndpoint.Used, mem.slabRequestUserEndpoint.Old, mem.slabRequestUserEndpoint.Gaps = mem.slabRequestUserEndpoint.Used[:0], nil, 0
+	mem.slabRequestUserEndpoint.Used = mem.slabRequestUserEndpoint.Used[:0]
 	clear(mem.slabRequestKeyValue.Used)
 	if mem.slabRequestKeyValue.Large != nil {
 		encode.Park(&mem.slabRequestKeyValue, &mem.common)
 	}
-	mem.slabRequestKeyValue.Used, mem.slabRequestKeyValue.Old, mem.slabRequestKeyValue.Gaps = mem.slabRequestKeyValue.Used[:0], nil, 0
+	mem.slabRequestKeyValue.Used = mem.slabRequestKeyValue.Used[:0]
 	clear(mem.slabRequestTaskOffset.Used)
 	if mem.slabRequestTaskOffset.Large != nil {
 		encode.Park(&mem.slabRequestTaskOffset, &mem.common)
 	}
-	mem.slabRequestTaskOffset.Used, mem.slabRequestTaskOffset.Old, mem.slabRequestTaskOffset.Gaps = mem.slabRequestTaskOffset.Used[:0], nil, 0
+	mem.slabRequestTaskOffset.Used = mem.slabRequestTaskOffset.Used[:0]
 	clear(mem.slabRequestSubtopology.Used)
 	if mem.slabRequestSubtopology.Large != nil {
 		encode.Park(&mem.slabRequestSubtopology, &mem.common)
 	}
-	mem.slabRequestSubtopology.Used, mem.slabRequestSubtopology.Old, mem.slabRequestSubtopology.Gaps = mem.slabRequestSubtopology.Used[:0], nil, 0
+	mem.slabRequestSubtopology.Used = mem.slabRequestSubtopology.Used[:0]
 	clear(mem.slabString.Used)
 	if mem.slabString.Large != nil {
 		encode.Park(&mem.slabString, &mem.common)
 	}
-	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0
+	mem.slabString.Used = mem.slabString.Used[:0]
 	clear(mem.slabRequestTopicInfo.Used)
 	if mem.slabRequestTopicInfo.Large != nil {
 		encode.Park(&mem.slabRequestTopicInfo, &mem.common)
 	}
-	mem.slabRequestTopicInfo.Used, mem.slabRequestTopicInfo.Old, mem.slabRequestTopicInfo.Gaps = mem.slabRequestTopicInfo.Used[:0], nil, 0
+	mem.slabRequestTopicInfo.Used = mem.slabRequestTopicInfo.Used[:0]
 	if mem.slabRequestCopartitionGroup.Large != nil {
 		encode.Park(&mem.slabRequestCopartitionGroup, &mem.common)
 	}
-	mem.slabRequestCopartitionGroup.Used, mem.slabRequestCopartitionGroup.Old, mem.slabRequestCopartitionGroup.Gaps = mem.slabRequestCopartitionGroup.Used[:0], nil, 0
+	mem.slabRequestCopartitionGroup.Used = mem.slabRequestCopartitionGroup.Used[:0]
 	if mem.slabInt16.Large != nil {
 		encode.Park(&mem.slabInt16, &mem.common)
 	}
-	mem.slabInt16.Used, mem.slabInt16.Old, mem.slabInt16.Gaps = mem.slabInt16.Used[:0], nil, 0
+	mem.slabInt16.Used = mem.slabInt16.Used[:0]
 	if mem.slabInt32.Large != nil {
 		encode.Park(&mem.slabInt32, &mem.common)
 	}
-	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
+	mem.slabInt32.Used = mem.slabInt32.Used[:0]
 	return mem
 }
 
 // Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
-// from. The arrays that x made are no longer valid; slices that were assigned to it are
-// left alone.
+// from. The arrays that x made are no longer valid; those of CopyTo and those that you
+// assigned are left alone.
 //
-// It keeps the memory of CopyTo and BorrowTo. Appending to an array allocates, unless
-// you use arena.Append.
+// It keeps the memory of BorrowTo. Appending to an array allocates, unless you use
+// arena.Append.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
@@ -629,99 +630,22 @@ func (x *RequestData) Reset() {
 	x.mem = kept
 }
 
-// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
-//
-// To edit a message, use BorrowTo. If you replace or grow an array after CopyTo, or
-// remove an element that has one, the next CopyTo allocates all its memory again,
-// including the copy of the body.
-//
-// That lets you keep an array: set its field to nil or another slice, and don't assign
-// it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
-// no second reference beyond the length.
+// CopyTo copies the whole message into d, with its strings and bytes. Unlike BorrowTo,
+// it always allocates, and you may keep the copy or any part of it.
 func (m *Request) CopyTo(d *RequestData) {
-	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
-		kept, made := encode.SpanOf(d.Topology)+encode.Span(d.ActiveTasks)+encode.Span(d.StandbyTasks)+encode.Span(d.WarmupTasks)+encode.SpanOf(d.UserEndpoint)+encode.Span(d.ClientTags)+encode.Span(d.TaskOffsets)+encode.Span(d.TaskEndOffsets), uint64(0)
-		for s := &mem.slabRequestTopology; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.Subtopologies)
-			}
-		}
-		for s := &mem.slabRequestTaskID; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.Partitions)
-			}
-		}
-		for s := &mem.slabRequestUserEndpoint; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		for s := &mem.slabRequestKeyValue; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		for s := &mem.slabRequestTaskOffset; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		for s := &mem.slabRequestSubtopology; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.SourceTopics) + encode.Span(x.SourceTopicRegex) + encode.Span(x.StateChangelogTopics) + encode.Span(x.RepartitionSinkTopics) + encode.Span(x.RepartitionSourceTopics) + encode.Span(x.CopartitionGroups)
-			}
-		}
-		for s := &mem.slabString; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		for s := &mem.slabRequestTopicInfo; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.TopicConfigs)
-			}
-		}
-		for s := &mem.slabRequestCopartitionGroup; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.SourceTopics) + encode.Span(x.SourceTopicRegex) + encode.Span(x.RepartitionSourceTopics)
-			}
-		}
-		for s := &mem.slabInt16; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		for s := &mem.slabInt32; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		if kept != made || !mem.common.HasTags() {
-			d.mem = nil // the program may have taken an array out
-		}
-	}
+	d.mem = nil
 	mem, v := d.resetMemory(), *(*Request)(m) // the conversion hides this copy from vet
-	v.c.Rebase(mem.common.Copy(m.Body()))
+	mem.common.Keep()
+	v.c.Rebase(slices.Clone(m.Body()))
 	d.fill(&v, mem)
 }
 
-// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that, but passing m to a
-// client's Do releases the body.
+// BorrowTo fills d with the message, for an edit. Strings, bytes and records alias the
+// body: leave it unchanged until d is written. m may parse another body before that, but
+// passing m to a client's Do releases the body.
 //
-// Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
-// filtered, replaced or taken out of their fields.
+// BorrowTo reuses the arrays that d has made, even those that were filtered, replaced or
+// taken out of their fields. To keep a message, use CopyTo.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
@@ -799,7 +723,7 @@ func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.UnknownTags = nil
 	if v.c.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -813,7 +737,7 @@ func (d *RequestTopologyData) fill(v RequestTopology, mem *memoryRequest) {
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -859,7 +783,7 @@ func (d *RequestSubtopologyData) fill(v RequestSubtopology, mem *memoryRequest) 
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -875,7 +799,7 @@ func (d *RequestTopicInfoData) fill(v RequestTopicInfo, mem *memoryRequest) {
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -886,7 +810,7 @@ func (d *RequestKeyValueData) fill(v RequestKeyValue, mem *memoryRequest) {
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -919,7 +843,7 @@ func (d *RequestCopartitionGroupData) fill(v RequestCopartitionGroup, mem *memor
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -933,7 +857,7 @@ func (d *RequestTaskIDData) fill(v RequestTaskID, mem *memoryRequest) {
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -944,7 +868,7 @@ func (d *RequestUserEndpointData) fill(v RequestUserEndpoint, mem *memoryRequest
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -956,7 +880,7 @@ func (d *RequestTaskOffsetData) fill(v RequestTaskOffset, mem *memoryRequest) {
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }

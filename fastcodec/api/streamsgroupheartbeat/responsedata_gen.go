@@ -4,6 +4,7 @@ package streamsgroupheartbeat
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
@@ -418,7 +419,7 @@ type memoryResponse struct {
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
 	mem := encode.Hidden(x.mem)
-	if mem == nil || mem.owner != x || mem.common.Shared {
+	if mem == nil || mem.owner != x || mem.common.Kept {
 		x.mem = []memoryResponse{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
@@ -427,35 +428,35 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	if mem.slabResponseStatus.Large != nil {
 		encode.Park(&mem.slabResponseStatus, &mem.common)
 	}
-	mem.slabResponseStatus.Used, mem.slabResponseStatus.Old, mem.slabResponseStatus.Gaps = mem.slabResponseStatus.Used[:0], nil, 0
+	mem.slabResponseStatus.Used = mem.slabResponseStatus.Used[:0]
 	clear(mem.slabResponseTaskID.Used)
 	if mem.slabResponseTaskID.Large != nil {
 		encode.Park(&mem.slabResponseTaskID, &mem.common)
 	}
-	mem.slabResponseTaskID.Used, mem.slabResponseTaskID.Old, mem.slabResponseTaskID.Gaps = mem.slabResponseTaskID.Used[:0], nil, 0
+	mem.slabResponseTaskID.Used = mem.slabResponseTaskID.Used[:0]
 	clear(mem.slabResponsePartitionsByUserEndpoint.Used)
 	if mem.slabResponsePartitionsByUserEndpoint.Large != nil {
 		encode.Park(&mem.slabResponsePartitionsByUserEndpoint, &mem.common)
 	}
-	mem.slabResponsePartitionsByUserEndpoint.Used, mem.slabResponsePartitionsByUserEndpoint.Old, mem.slabResponsePartitionsByUserEndpoint.Gaps = mem.slabResponsePartitionsByUserEndpoint.Used[:0], nil, 0
+	mem.slabResponsePartitionsByUserEndpoint.Used = mem.slabResponsePartitionsByUserEndpoint.Used[:0]
 	if mem.slabInt32.Large != nil {
 		encode.Park(&mem.slabInt32, &mem.common)
 	}
-	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
+	mem.slabInt32.Used = mem.slabInt32.Used[:0]
 	clear(mem.slabResponseTopicPartition.Used)
 	if mem.slabResponseTopicPartition.Large != nil {
 		encode.Park(&mem.slabResponseTopicPartition, &mem.common)
 	}
-	mem.slabResponseTopicPartition.Used, mem.slabResponseTopicPartition.Old, mem.slabResponseTopicPartition.Gaps = mem.slabResponseTopicPartition.Used[:0], nil, 0
+	mem.slabResponseTopicPartition.Used = mem.slabResponseTopicPartition.Used[:0]
 	return mem
 }
 
 // Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
-// from. The arrays that x made are no longer valid; slices that were assigned to it are
-// left alone.
+// from. The arrays that x made are no longer valid; those of CopyTo and those that you
+// assigned are left alone.
 //
-// It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Status.
-// Appending to any other array allocates, unless you use arena.Append.
+// It keeps the memory of BorrowTo, and leaves room to append to Status. Appending to any
+// other array allocates, unless you use arena.Append.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
@@ -463,8 +464,6 @@ func (x *ResponseData) Reset() {
 	mem := encode.Hidden(x.mem)
 	if mem == nil || mem.owner != x || mem.common.Parsed {
 		mem = x.resetMemory()
-	} else {
-		mem.slabResponseStatus.Old = nil
 	}
 	oldStatus := len(x.Status)
 	kept := x.mem
@@ -473,71 +472,26 @@ func (x *ResponseData) Reset() {
 	x.Status = []ResponseStatusData{}
 	x.mem = kept
 	if oldStatus > 0 || mem.spareStatus.Used != nil {
-		x.Status = encode.Room(&mem.slabResponseStatus, &mem.spareStatus, oldStatus)
+		x.Status = encode.Room(&mem.spareStatus, oldStatus)
 	}
 }
 
-// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
-//
-// To edit a message, use BorrowTo. If you replace or grow an array after CopyTo, or
-// remove an element that has one, the next CopyTo allocates all its memory again,
-// including the copy of the body.
-//
-// That lets you keep an array: set its field to nil or another slice, and don't assign
-// it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
-// no second reference beyond the length.
+// CopyTo copies the whole message into d, with its strings and bytes. Unlike BorrowTo,
+// it always allocates, and you may keep the copy or any part of it.
 func (m *Response) CopyTo(d *ResponseData) {
-	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
-		kept, made := encode.Span(d.Status)+encode.Span(d.ActiveTasks)+encode.Span(d.StandbyTasks)+encode.Span(d.WarmupTasks)+encode.Span(d.PartitionsByUserEndpoint), uint64(0)
-		for s := &mem.slabResponseStatus; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		for s := &mem.slabResponseTaskID; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.Partitions)
-			}
-		}
-		for s := &mem.slabResponsePartitionsByUserEndpoint; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.ActivePartitions) + encode.Span(x.StandbyPartitions)
-			}
-		}
-		for s := &mem.slabInt32; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		for s := &mem.slabResponseTopicPartition; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.Partitions)
-			}
-		}
-		if kept != made || !mem.common.HasTags() {
-			d.mem = nil // the program may have taken an array out
-		}
-	}
+	d.mem = nil
 	mem, v := d.resetMemory(), *(*Response)(m) // the conversion hides this copy from vet
-	v.c.Rebase(mem.common.Copy(m.Body()))
+	mem.common.Keep()
+	v.c.Rebase(slices.Clone(m.Body()))
 	d.fill(&v, mem)
 }
 
-// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that, but passing m to a
-// client's Do releases the body.
+// BorrowTo fills d with the message, for an edit. Strings, bytes and records alias the
+// body: leave it unchanged until d is written. m may parse another body before that, but
+// passing m to a client's Do releases the body.
 //
-// Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
-// filtered, replaced or taken out of their fields.
+// BorrowTo reuses the arrays that d has made, even those that were filtered, replaced or
+// taken out of their fields. To keep a message, use CopyTo.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
@@ -599,7 +553,7 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.UnknownTags = nil
 	if v.c.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -610,7 +564,7 @@ func (d *ResponseStatusData) fill(v ResponseStatus, mem *memoryResponse) {
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -624,7 +578,7 @@ func (d *ResponseTaskIDData) fill(v ResponseTaskID, mem *memoryResponse) {
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -642,7 +596,7 @@ func (d *ResponsePartitionsByUserEndpointData) fill(v ResponsePartitionsByUserEn
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -653,7 +607,7 @@ func (d *ResponseUserEndpointData) fill(v ResponseUserEndpoint, mem *memoryRespo
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -667,7 +621,7 @@ func (d *ResponseTopicPartitionData) fill(v ResponseTopicPartition, mem *memoryR
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }

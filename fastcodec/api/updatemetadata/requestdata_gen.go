@@ -4,6 +4,7 @@ package updatemetadata
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
@@ -496,7 +497,7 @@ type memoryRequest struct {
 //go:noinline
 func (x *RequestData) resetMemory() *memoryRequest {
 	mem := encode.Hidden(x.mem)
-	if mem == nil || mem.owner != x || mem.common.Shared {
+	if mem == nil || mem.owner != x || mem.common.Kept {
 		x.mem = []memoryRequest{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
@@ -505,34 +506,34 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	if mem.slabRequestPartitionState.Large != nil {
 		encode.Park(&mem.slabRequestPartitionState, &mem.common)
 	}
-	mem.slabRequestPartitionState.Used, mem.slabRequestPartitionState.Old, mem.slabRequestPartitionState.Gaps = mem.slabRequestPartitionState.Used[:0], nil, 0
+	mem.slabRequestPartitionState.Used = mem.slabRequestPartitionState.Used[:0]
 	clear(mem.slabRequestTopicState.Used)
 	if mem.slabRequestTopicState.Large != nil {
 		encode.Park(&mem.slabRequestTopicState, &mem.common)
 	}
-	mem.slabRequestTopicState.Used, mem.slabRequestTopicState.Old, mem.slabRequestTopicState.Gaps = mem.slabRequestTopicState.Used[:0], nil, 0
+	mem.slabRequestTopicState.Used = mem.slabRequestTopicState.Used[:0]
 	clear(mem.slabRequestLiveBroker.Used)
 	if mem.slabRequestLiveBroker.Large != nil {
 		encode.Park(&mem.slabRequestLiveBroker, &mem.common)
 	}
-	mem.slabRequestLiveBroker.Used, mem.slabRequestLiveBroker.Old, mem.slabRequestLiveBroker.Gaps = mem.slabRequestLiveBroker.Used[:0], nil, 0
+	mem.slabRequestLiveBroker.Used = mem.slabRequestLiveBroker.Used[:0]
 	if mem.slabInt32.Large != nil {
 		encode.Park(&mem.slabInt32, &mem.common)
 	}
-	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
+	mem.slabInt32.Used = mem.slabInt32.Used[:0]
 	clear(mem.slabRequestEndpoint.Used)
 	if mem.slabRequestEndpoint.Large != nil {
 		encode.Park(&mem.slabRequestEndpoint, &mem.common)
 	}
-	mem.slabRequestEndpoint.Used, mem.slabRequestEndpoint.Old, mem.slabRequestEndpoint.Gaps = mem.slabRequestEndpoint.Used[:0], nil, 0
+	mem.slabRequestEndpoint.Used = mem.slabRequestEndpoint.Used[:0]
 	return mem
 }
 
 // Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
-// from. The arrays that x made are no longer valid; slices that were assigned to it are
-// left alone.
+// from. The arrays that x made are no longer valid; those of CopyTo and those that you
+// assigned are left alone.
 //
-// It keeps the memory of CopyTo and BorrowTo, and leaves room to append to
+// It keeps the memory of BorrowTo, and leaves room to append to
 // UngroupedPartitionStates, TopicStates and LiveBrokers. Appending to any other array
 // allocates, unless you use arena.Append.
 //
@@ -542,10 +543,6 @@ func (x *RequestData) Reset() {
 	mem := encode.Hidden(x.mem)
 	if mem == nil || mem.owner != x || mem.common.Parsed {
 		mem = x.resetMemory()
-	} else {
-		mem.slabRequestPartitionState.Old = nil
-		mem.slabRequestTopicState.Old = nil
-		mem.slabRequestLiveBroker.Old = nil
 	}
 	oldUngroupedPartitionStates := len(x.UngroupedPartitionStates)
 	oldTopicStates := len(x.TopicStates)
@@ -555,77 +552,32 @@ func (x *RequestData) Reset() {
 	x.BrokerEpoch = -1
 	x.mem = kept
 	if oldUngroupedPartitionStates > 0 || mem.spareUngroupedPartitionStates.Used != nil {
-		x.UngroupedPartitionStates = encode.Room(&mem.slabRequestPartitionState, &mem.spareUngroupedPartitionStates, oldUngroupedPartitionStates)
+		x.UngroupedPartitionStates = encode.Room(&mem.spareUngroupedPartitionStates, oldUngroupedPartitionStates)
 	}
 	if oldTopicStates > 0 || mem.spareTopicStates.Used != nil {
-		x.TopicStates = encode.Room(&mem.slabRequestTopicState, &mem.spareTopicStates, oldTopicStates)
+		x.TopicStates = encode.Room(&mem.spareTopicStates, oldTopicStates)
 	}
 	if oldLiveBrokers > 0 || mem.spareLiveBrokers.Used != nil {
-		x.LiveBrokers = encode.Room(&mem.slabRequestLiveBroker, &mem.spareLiveBrokers, oldLiveBrokers)
+		x.LiveBrokers = encode.Room(&mem.spareLiveBrokers, oldLiveBrokers)
 	}
 }
 
-// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
-//
-// To edit a message, use BorrowTo. If you replace or grow an array after CopyTo, or
-// remove an element that has one, the next CopyTo allocates all its memory again,
-// including the copy of the body.
-//
-// That lets you keep an array: set its field to nil or another slice, and don't assign
-// it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
-// no second reference beyond the length.
+// CopyTo copies the whole message into d, with its strings and bytes. Unlike BorrowTo,
+// it always allocates, and you may keep the copy or any part of it.
 func (m *Request) CopyTo(d *RequestData) {
-	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
-		kept, made := encode.Span(d.UngroupedPartitionStates)+encode.Span(d.TopicStates)+encode.Span(d.LiveBrokers), uint64(0)
-		for s := &mem.slabRequestPartitionState; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.Isr) + encode.Span(x.Replicas) + encode.Span(x.OfflineReplicas)
-			}
-		}
-		for s := &mem.slabRequestTopicState; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.Partitions)
-			}
-		}
-		for s := &mem.slabRequestLiveBroker; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.Endpoints)
-			}
-		}
-		for s := &mem.slabInt32; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		for s := &mem.slabRequestEndpoint; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		if kept != made || !mem.common.HasTags() {
-			d.mem = nil // the program may have taken an array out
-		}
-	}
+	d.mem = nil
 	mem, v := d.resetMemory(), *(*Request)(m) // the conversion hides this copy from vet
-	v.c.Rebase(mem.common.Copy(m.Body()))
+	mem.common.Keep()
+	v.c.Rebase(slices.Clone(m.Body()))
 	d.fill(&v, mem)
 }
 
-// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that, but passing m to a
-// client's Do releases the body.
+// BorrowTo fills d with the message, for an edit. Strings, bytes and records alias the
+// body: leave it unchanged until d is written. m may parse another body before that, but
+// passing m to a client's Do releases the body.
 //
-// Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
-// filtered, replaced or taken out of their fields.
+// BorrowTo reuses the arrays that d has made, even those that were filtered, replaced or
+// taken out of their fields. To keep a message, use CopyTo.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
@@ -653,7 +605,7 @@ func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.UnknownTags = nil
 	if v.c.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -682,7 +634,7 @@ func (d *RequestPartitionStateData) fill(v RequestPartitionState, mem *memoryReq
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -697,7 +649,7 @@ func (d *RequestTopicStateData) fill(v RequestTopicState, mem *memoryRequest) {
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -714,7 +666,7 @@ func (d *RequestLiveBrokerData) fill(v RequestLiveBroker, mem *memoryRequest) {
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -727,7 +679,7 @@ func (d *RequestEndpointData) fill(v RequestEndpoint, mem *memoryRequest) {
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }

@@ -4,6 +4,7 @@ package vote
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
@@ -32,10 +33,15 @@ func NewRequestData() RequestData { return RequestData{VoterID: -1} }
 
 // AddPartition appends the result of [NewRequestPartitionData] to its topic. If x lacks
 // the topic, it appends a RequestTopicData first. The result is valid until the next
-// call. It keeps the slice topic, so leave that unchanged until x is written. Rename or
-// replace topics only after the last call. It overwrites no partition of another topic
-// of x, and never writes to an array of partitions that you made. It adds topics as
-// append does.
+// call. It keeps the slice topic, so leave that unchanged until x is written. It
+// overwrites no partition of another topic of x, and never writes to an array of
+// partitions that you made. It adds topics as append does.
+//
+// Hold x by pointer while you add, since each copy of x may have to copy all topics.
+// Rename or replace topics only after the last call: AddPartition can overlook such a
+// topic, and then panics with the build tag kafkawiredebug. Add each partition only
+// once: Kafka refuses one that a request lists twice, or silently drops its first entry,
+// as in Produce.
 //
 // To set other fields of a topic, or to list it twice, append it to Topics just before
 // its partitions: AddPartition fills it if given the same topic.
@@ -97,7 +103,7 @@ func (x *RequestData) addFirst(topic []byte) *RequestPartitionData {
 func (x *RequestData) addAnywhere(topic []byte) (p *RequestPartitionData) {
 	mem, n := encode.Hidden(x.mem), len(x.Topics)
 	t := &x.Topics[n-1]
-	if mem == nil || mem.owner != x || mem.common.Copied || n == cap(x.Topics) || len(mem.slabRequestPartition.Used) == cap(mem.slabRequestPartition.Used) {
+	if mem == nil || mem.owner != x || mem.common.Kept || n == cap(x.Topics) || len(mem.slabRequestPartition.Used) == cap(mem.slabRequestPartition.Used) {
 		t = x.topicFor(topic)
 	} else if !encode.Equal(t.Topic, topic) {
 		i := x.findTopic(mem, false, topic)
@@ -125,11 +131,8 @@ func (x *RequestData) topicFor(topic []byte) *RequestTopicData {
 	mem := encode.Hidden(x.mem)
 	if mem != nil && mem.owner != x {
 		mem = x.adopt(mem)
-	} else if mem != nil && mem.common.Copied {
-		mem.common.Shared = true
-		if mem.first != nil {
-			mem.first = encode.Hidden(x.Topics)
-		}
+	} else if mem != nil && mem.first != nil {
+		mem.first = encode.Hidden(x.Topics)
 	}
 	i := len(x.Topics) - 1
 	if i < 0 || !encode.Equal(x.Topics[i].Topic, topic) {
@@ -149,8 +152,7 @@ func (x *RequestData) topicFor(topic []byte) *RequestTopicData {
 // partition of another topic of x, and never writes to an array of partitions that you
 // made. It adds topics as append does.
 //
-// Begin with Reset or BorrowTo. If you add partitions after CopyTo, the next Reset,
-// CopyTo or BorrowTo allocates.
+// Begin with Reset or BorrowTo. After CopyTo, it allocates.
 func (x *RequestData) AddPartitionOf(v RequestPartition) *RequestPartitionData {
 	var t *RequestTopicData
 	mem := encode.Hidden(x.mem)
@@ -209,17 +211,17 @@ func (x *RequestData) addToParsed(v RequestTopic) (*RequestPartitionData, *memor
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 	return d.moveTo(encode.Take(&mem.slabRequestPartition, min(v.Partitions().Len(), 6))[:0]), mem
 }
 
 func (x *RequestData) findTopic(mem *memoryRequest, parsed bool, topic []byte) int {
-	if len(x.Topics) > encode.FewTopics {
+	if encode.NeedsTable(len(x.Topics)) {
 		if mem == nil {
 			mem = x.resetMemory()
-			mem.common.KeepArrays()
+			mem.common.Keep()
 			mem.first = &x.Topics[0]
 		} else if !parsed {
 			mem.topics.From(nil)
@@ -262,10 +264,7 @@ func (x *RequestData) grow(t *RequestTopicData) *RequestPartitionData {
 	}
 	var room []RequestPartitionData
 	switch mem, n := encode.Hidden(x.mem), len(x.Topics); {
-	case mem == nil || mem.common.Copied:
-		if mem != nil {
-			mem.common.Shared = true
-		}
+	case mem == nil || mem.common.Kept:
 		if n > 2 && cap(t.Partitions) == 0 { // a new topic is probably like the two before it
 			room = encode.Make[RequestPartitionData](min(len(x.Topics[n-2].Partitions), len(x.Topics[n-3].Partitions)))
 		} else {
@@ -315,12 +314,12 @@ func (x *RequestData) dropWaste(mem *memoryRequest) {
 func (x *RequestData) addTopic() *RequestTopicData {
 	n := len(x.Topics)
 	if n == cap(x.Topics) {
-		if mem := encode.Hidden(x.mem); mem != nil && !mem.common.Copied {
+		if mem := encode.Hidden(x.mem); mem != nil && !mem.common.Kept {
 			x.Topics = encode.Grow(&mem.slabRequestTopic, x.Topics)
 		} else {
 			x.Topics = encode.Grow(nil, x.Topics)
 			if mem != nil && mem.first != nil {
-				mem.first = &x.Topics[0]
+				mem.first = encode.Hidden(x.Topics)
 			}
 		}
 	}
@@ -613,7 +612,7 @@ type memoryRequest struct {
 //go:noinline
 func (x *RequestData) resetMemory() *memoryRequest {
 	mem := encode.Hidden(x.mem)
-	if mem == nil || mem.owner != x || mem.common.Shared {
+	if mem == nil || mem.owner != x || mem.common.Kept {
 		x.mem = []memoryRequest{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
@@ -626,20 +625,20 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	if mem.slabRequestTopic.Large != nil {
 		encode.Park(&mem.slabRequestTopic, &mem.common)
 	}
-	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
+	mem.slabRequestTopic.Used = mem.slabRequestTopic.Used[:0]
 	if mem.slabRequestPartition.Large != nil {
 		encode.Park(&mem.slabRequestPartition, &mem.common)
 	}
-	mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
+	mem.slabRequestPartition.Used = mem.slabRequestPartition.Used[:0]
 	return mem
 }
 
 // Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
-// from. The arrays that x made are no longer valid; slices that were assigned to it are
-// left alone.
+// from. The arrays that x made are no longer valid; those of CopyTo and those that you
+// assigned are left alone.
 //
-// It keeps the memory of CopyTo, BorrowTo and AddPartition, and leaves room to append to
-// Topics. Appending to any other array allocates, unless you use arena.Append.
+// It keeps the memory of BorrowTo and AddPartition, and leaves room to append to Topics.
+// Appending to any other array allocates, unless you use arena.Append.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
@@ -654,11 +653,11 @@ func (x *RequestData) Reset() {
 		if mem.slabRequestTopic.Large != nil {
 			encode.Park(&mem.slabRequestTopic, &mem.common)
 		}
-		mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
+		mem.slabRequestTopic.Used = mem.slabRequestTopic.Used[:0]
 		if mem.slabRequestPartition.Large != nil {
 			encode.Park(&mem.slabRequestPartition, &mem.common)
 		}
-		mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
+		mem.slabRequestPartition.Used = mem.slabRequestPartition.Used[:0]
 	}
 	oldTopics := len(x.Topics)
 	kept := x.mem
@@ -666,51 +665,26 @@ func (x *RequestData) Reset() {
 	x.VoterID = -1
 	x.mem = kept
 	if oldTopics > 0 || mem.spareTopics.Used != nil {
-		x.Topics = encode.Room(&mem.slabRequestTopic, &mem.spareTopics, oldTopics)
+		x.Topics = encode.Room(&mem.spareTopics, oldTopics)
 	}
 }
 
-// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
-//
-// To edit a message, use BorrowTo. If you replace or grow an array after CopyTo, or
-// remove an element that has one, the next CopyTo allocates all its memory again,
-// including the copy of the body.
-//
-// That lets you keep an array: set its field to nil or another slice, and don't assign
-// it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
-// no second reference beyond the length.
+// CopyTo copies the whole message into d, with its strings and bytes. Unlike BorrowTo,
+// it always allocates, and you may keep the copy or any part of it.
 func (m *Request) CopyTo(d *RequestData) {
-	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
-		kept, made := encode.Span(d.Topics), uint64(0)
-		for s := &mem.slabRequestTopic; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.Partitions)
-			}
-		}
-		for s := &mem.slabRequestPartition; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		if kept != made || !mem.common.HasTags() {
-			d.mem = nil // the program may have taken an array out
-		}
-	}
+	d.mem = nil
 	mem, v := d.resetMemory(), *(*Request)(m) // the conversion hides this copy from vet
-	v.c.Rebase(mem.common.Copy(m.Body()))
+	mem.common.Keep()
+	v.c.Rebase(slices.Clone(m.Body()))
 	d.fill(&v, mem)
 }
 
-// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that, but passing m to a
-// client's Do releases the body.
+// BorrowTo fills d with the message, for an edit. Strings, bytes and records alias the
+// body: leave it unchanged until d is written. m may parse another body before that, but
+// passing m to a client's Do releases the body.
 //
-// Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
-// filtered, replaced or taken out of their fields.
+// BorrowTo reuses the arrays that d has made, even those that were filtered, replaced or
+// taken out of their fields. To keep a message, use CopyTo.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
@@ -727,7 +701,7 @@ func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.UnknownTags = nil
 	if v.c.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -741,7 +715,7 @@ func (d *RequestTopicData) fill(v RequestTopic, mem *memoryRequest) {
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -768,7 +742,7 @@ func (d *RequestPartitionData) fill(v RequestPartition, mem *memoryRequest) {
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }

@@ -4,6 +4,7 @@ package writetxnmarkers
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
@@ -42,10 +43,15 @@ func NewResponseMarkerData() ResponseMarkerData { return ResponseMarkerData{} }
 
 // AddPartition appends the result of [NewResponsePartitionData] to its topic. If x lacks
 // the topic, it appends a ResponseTopicData first. The result is valid until the next
-// call. It keeps the slice topic, so leave that unchanged until x is written. Rename or
-// replace topics only after the last call. It overwrites no partition of another topic
-// of x, and never writes to an array of partitions that you made. It adds topics as
-// append does.
+// call. It keeps the slice topic, so leave that unchanged until x is written. It
+// overwrites no partition of another topic of x, and never writes to an array of
+// partitions that you made. It adds topics as append does.
+//
+// Hold x by pointer while you add, since each copy of x may have to copy all topics.
+// Rename or replace topics only after the last call: AddPartition can overlook such a
+// topic, and then panics with the build tag kafkawiredebug. Add each partition only
+// once: Kafka refuses one that a request lists twice, or silently drops its first entry,
+// as in Produce.
 //
 // It allocates when an array is full or is one that you assigned, also after the
 // message's Reset. To avoid that, fill the arrays with arena.Append.
@@ -64,6 +70,7 @@ func (x *ResponseMarkerData) AddPartition(topic []byte, partition int32) *Respon
 		}
 		if i == len(x.Topics) {
 			x.Topics = append(x.Topics, NewResponseTopicData())
+			encode.Moved(x.table, &x.Topics[0])
 			x.Topics[i].Topic = topic
 			x.Topics[i].Partitions = []ResponsePartitionData{{Partition: encode.Vacant}}[:0]
 		}
@@ -81,7 +88,7 @@ func (x *ResponseMarkerData) AddPartition(topic []byte, partition int32) *Respon
 }
 
 func (x *ResponseMarkerData) findTopic(topic []byte) int {
-	if len(x.Topics) > encode.FewTopics {
+	if encode.NeedsTable(len(x.Topics)) {
 		table := encode.Nested(&x.table, &x.Topics[0])
 		return table.Find(topic, fastcodec.UUID{}, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
 			if all := x.Topics[:cap(x.Topics)]; uint(i) < uint(len(all)) {
@@ -280,7 +287,7 @@ type memoryResponse struct {
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
 	mem := encode.Hidden(x.mem)
-	if mem == nil || mem.owner != x || mem.common.Shared {
+	if mem == nil || mem.owner != x || mem.common.Kept {
 		x.mem = []memoryResponse{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
@@ -292,25 +299,25 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	if mem.slabResponseMarker.Large != nil {
 		encode.Park(&mem.slabResponseMarker, &mem.common)
 	}
-	mem.slabResponseMarker.Used, mem.slabResponseMarker.Old, mem.slabResponseMarker.Gaps = mem.slabResponseMarker.Used[:0], nil, 0
+	mem.slabResponseMarker.Used = mem.slabResponseMarker.Used[:0]
 	clear(mem.slabResponseTopic.Used)
 	if mem.slabResponseTopic.Large != nil {
 		encode.Park(&mem.slabResponseTopic, &mem.common)
 	}
-	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
+	mem.slabResponseTopic.Used = mem.slabResponseTopic.Used[:0]
 	if mem.slabResponsePartition.Large != nil {
 		encode.Park(&mem.slabResponsePartition, &mem.common)
 	}
-	mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
+	mem.slabResponsePartition.Used = mem.slabResponsePartition.Used[:0]
 	return mem
 }
 
 // Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
-// from. The arrays that x made are no longer valid; slices that were assigned to it are
-// left alone.
+// from. The arrays that x made are no longer valid; those of CopyTo and those that you
+// assigned are left alone.
 //
-// It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Markers.
-// Appending to any other array allocates, unless you use arena.Append.
+// It keeps the memory of BorrowTo, and leaves room to append to Markers. Appending to
+// any other array allocates, unless you use arena.Append.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
@@ -318,67 +325,32 @@ func (x *ResponseData) Reset() {
 	mem := encode.Hidden(x.mem)
 	if mem == nil || mem.owner != x || mem.common.Parsed {
 		mem = x.resetMemory()
-	} else {
-		mem.slabResponseMarker.Old = nil
 	}
 	oldMarkers := len(x.Markers)
 	kept := x.mem
 	*x = ResponseData{}
 	x.mem = kept
 	if oldMarkers > 0 || mem.spareMarkers.Used != nil {
-		x.Markers = encode.Room(&mem.slabResponseMarker, &mem.spareMarkers, oldMarkers)
+		x.Markers = encode.Room(&mem.spareMarkers, oldMarkers)
 	}
 }
 
-// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
-//
-// To edit a message, use BorrowTo. If you replace or grow an array after CopyTo, or
-// remove an element that has one, the next CopyTo allocates all its memory again,
-// including the copy of the body.
-//
-// That lets you keep an array: set its field to nil or another slice, and don't assign
-// it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
-// no second reference beyond the length.
+// CopyTo copies the whole message into d, with its strings and bytes. Unlike BorrowTo,
+// it always allocates, and you may keep the copy or any part of it.
 func (m *Response) CopyTo(d *ResponseData) {
-	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
-		kept, made := encode.Span(d.Markers), uint64(0)
-		for s := &mem.slabResponseMarker; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.Topics)
-			}
-		}
-		for s := &mem.slabResponseTopic; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-			for i := range all {
-				x := &all[i]
-				kept += encode.Span(x.Partitions)
-			}
-		}
-		for s := &mem.slabResponsePartition; s != nil; s = s.Old {
-			all := s.Used[:len(s.Used):len(s.Used)]
-			made += encode.Span(all) - s.Gaps
-		}
-		if kept != made || !mem.common.HasTags() {
-			d.mem = nil // the program may have taken an array out
-		}
-	}
+	d.mem = nil
 	mem, v := d.resetMemory(), *(*Response)(m) // the conversion hides this copy from vet
-	v.c.Rebase(mem.common.Copy(m.Body()))
+	mem.common.Keep()
+	v.c.Rebase(slices.Clone(m.Body()))
 	d.fill(&v, mem)
 }
 
-// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that, but passing m to a
-// client's Do releases the body.
+// BorrowTo fills d with the message, for an edit. Strings, bytes and records alias the
+// body: leave it unchanged until d is written. m may parse another body before that, but
+// passing m to a client's Do releases the body.
 //
-// Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
-// filtered, replaced or taken out of their fields.
+// BorrowTo reuses the arrays that d has made, even those that were filtered, replaced or
+// taken out of their fields. To keep a message, use CopyTo.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
@@ -393,7 +365,7 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.UnknownTags = nil
 	if v.c.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -408,7 +380,7 @@ func (d *ResponseMarkerData) fill(v ResponseMarker, mem *memoryResponse) {
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -422,7 +394,7 @@ func (d *ResponseTopicData) fill(v ResponseTopic, mem *memoryResponse) {
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }
@@ -433,7 +405,7 @@ func (d *ResponsePartitionData) fill(v ResponsePartition, mem *memoryResponse) {
 	d.UnknownTags = nil
 	if v.m.MayHaveTags() {
 		if t := v.UnknownTags(); t.Len() > 0 {
-			mem.common.Tags(&d.UnknownTags, t)
+			d.UnknownTags = mem.common.Tags(t)
 		}
 	}
 }

@@ -10,12 +10,12 @@ import (
 	"github.com/kafkawire/kafkawire/internal/schema"
 )
 
-// Codec has the view of a message, its struct, and a function that copies the view to the
-// struct. The copy bypasses some accessors, so only [Accessors] checks them all.
+// Codec has the view of a message, its struct, and functions that call the view's CopyTo and
+// BorrowTo with the struct. Those bypass some accessors, so only [Accessors] checks them all.
 type Codec struct {
-	View fastcodec.Message
-	Data fastcodec.Appender
-	Copy func()
+	View         fastcodec.Message
+	Data         fastcodec.Appender
+	Copy, Borrow func()
 }
 
 // codecOf returns a new Codec for a message of Kafka's, or nil for a header.
@@ -32,7 +32,7 @@ func codecOf(s *schema.Message) *Codec {
 	if c == nil {
 		return nil
 	}
-	return &Codec{c.View, c.Data, c.Copy}
+	return &Codec{c.View, c.Data, c.Copy, c.Borrow}
 }
 
 // structPlan maps the fields of a schema to those of a generated struct.

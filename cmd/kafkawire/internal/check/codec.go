@@ -69,7 +69,7 @@ func (b *body) AppendTo(dst []byte, version int16) ([]byte, error) {
 	return append(dst, b.trailing...), nil
 }
 
-// rewriter parses a frame, copies it into structs, and writes it again. It is reused for all
+// rewriter parses a frame, fills structs from it, and writes it again. It is reused for all
 // frames.
 type rewriter struct {
 	codecs   map[string]*all.Codec // by message, to reuse their memory
@@ -103,15 +103,15 @@ func (r *rewriter) parse(p *parts, c *all.Codec) error {
 	return c.View.Parse(p.Body, p.BodyLayout.Version())
 }
 
-// copy copies header and body into structs.
-func (r *rewriter) copy(p *parts, c *all.Codec) {
+// fill fills structs with header and body. They alias the frame.
+func (r *rewriter) fill(p *parts, c *all.Codec) {
 	if p.frame.Response {
 		r.response.Key, r.response.Version = p.Key, p.BodyLayout.Version()
 		p.answer.CopyTo(&r.response)
 	} else {
-		p.request.CopyTo(&r.request)
+		p.request.BorrowTo(&r.request)
 	}
-	c.Copy()
+	c.Borrow()
 	r.body.data, r.body.trailing = c.Data, c.View.Trailing()
 }
 

@@ -31,8 +31,8 @@ func TestTableShowsRareAllocations(t *testing.T) {
 
 // An emulator or the race detector makes the times a hundred times as long.
 func TestSummaryFits80ColumnsOnASlowMachine(t *testing.T) {
-	r := Replayer{rows: map[rowKey]*row{{}: {frames: 1, timed: 1, decode: 100_000, copy: 300_000, encode: 200_000}}}
-	const want = "Per frame: 0 allocations; decode 100000 ns, copy 300000 ns, encode 200000 ns."
+	r := Replayer{rows: map[rowKey]*row{{}: {frames: 1, timed: 1, decode: 100_000, fill: 300_000, encode: 200_000}}}
+	const want = "Per frame: 0 allocations; decode 100000 ns, fill 300000 ns, encode 200000 ns."
 	if got := r.Summary()[1]; got != want || len(got) > 80 {
 		t.Errorf("got %q, of %d characters; want %q", got, len(got), want)
 	}

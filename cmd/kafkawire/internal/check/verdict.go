@@ -111,7 +111,7 @@ func (v *Verifier) accepted(m *layout.Message, c *all.Codec, body []byte, want *
 	if text != verify.NoRule {
 		v.rules[text]++
 	}
-	c.Copy()
+	c.Borrow()
 	out, err := c.Data.AppendTo(v.out[:0], m.Version())
 	v.out = out
 	if err == nil {

@@ -225,16 +225,6 @@ var codecMistakes = []struct {
 		finish("bobby")
 		return batch[len(batch)-6 : len(batch)-1]
 	}},
-	{"string after the next CopyTo", poison, func() any {
-		var v metadata.Response
-		var d metadata.ResponseData
-		parse(&v, "alice", 1)
-		v.CopyTo(&d)
-		host := d.Brokers[0].Host
-		parse(&v, "bobby", 2)
-		v.CopyTo(&d)
-		return host
-	}},
 	{"iterator over all partitions after the next Parse", staleElement, func() any {
 		var v metadata.Response
 		parse(&v, "alice", 1)
