@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"os"
 	"path/filepath"
@@ -16,9 +17,32 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
+	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 )
+
+func printProduced(frames *fastcodec.Reader, req *produce.Request) error {
+	frame, err := frames.Next()
+	if err != nil {
+		return err
+	}
+	defer frame.Release()
+	h, body, err := fastcodec.ParseRequest(frame.Payload())
+	if err != nil || h.Key() != fastcodec.Produce {
+		return err
+	}
+	if err := req.Parse(body, h.Version()); err != nil {
+		return err
+	}
+	for p := range req.Partitions() {
+		if err := printRecords(p.Records()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 func printRecords(field []byte) error {
 	r := records.Reader{Budget: math.MaxInt}
@@ -125,6 +149,30 @@ func (l *newLog) fetch(t *testing.T) fetch.ResponsePartition {
 	var resp fetch.Response
 	noError(t, resp.Parse(theirs.AppendTo(nil), theirs.Version))
 	return resp.Topics().At(0).Partitions().At(0)
+}
+
+// The frames are kmsg's, and only the second is a Produce request.
+func Example_printProduced() {
+	batch, err := appendBatch(nil, [][]byte{[]byte("one"), []byte("two")})
+	if err != nil {
+		panic(err)
+	}
+	topic := kmsg.ProduceRequestTopic{Topic: "orders", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}}
+	formatter := kmsg.NewRequestFormatter()
+	sent := slices.Concat(
+		formatter.AppendRequest(nil, &kmsg.MetadataRequest{Version: 12}, 1),
+		formatter.AppendRequest(nil, &kmsg.ProduceRequest{Version: 9, Topics: []kmsg.ProduceRequestTopic{topic}}, 2))
+
+	frames := fastcodec.NewReader(bytes.NewReader(sent), fastcodec.Limits{})
+	var req produce.Request
+	for err == nil {
+		err = printProduced(frames, &req)
+	}
+	fmt.Println(err == io.EOF)
+	// Output:
+	// 0: "" = "one"
+	// 1: "" = "two"
+	// true
 }
 
 // TestBrokerStoresWhatTheManualAppends produces batches whose headers a broker has to correct.
