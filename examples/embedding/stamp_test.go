@@ -92,3 +92,22 @@ func TestStampAddsItsHeaderBeforeThreeBrokersWithTLS(t *testing.T) {
 		t.Errorf("Stamp returns %v, want context.Canceled", err)
 	}
 }
+
+func TestStampReturnsOnlyAfterItsClientHasTheLastResponse(t *testing.T) {
+	config, port := brokertest.TLS(t), brokertest.ReservePort(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	ended := make(chan error, 1)
+	broker := brokertest.Broker{TLS: config, Answer: func(brokertest.Request) fastcodec.Appender {
+		cancel()
+		time.Sleep(50 * time.Millisecond)
+		if len(ended) > 0 {
+			t.Error("Stamp has returned with a request in flight")
+		}
+		return new(metadata.ResponseData)
+	}}
+	brokers := map[int32]string{int32(port - 19092): brokertest.Listen(t, broker.Serve)}
+	go func() { ended <- Stamp(ctx, "127.0.0.1", brokers, config, config) }()
+	askOverTLS(fmt.Sprint("127.0.0.1:", port), config, new(metadata.RequestData))
+	<-ended
+}

@@ -85,25 +85,26 @@ func decrypt(topic string, k *key) recordFunc {
 // hideLeaders shows topics without leaders until their keys have arrived. Clients then go on
 // with their other topics, where a held frame would stop the whole connection.
 func hideLeaders(keys *keyring, r *proxy.Response) {
-	var resp metadata.Response
-	if r.Parse(&resp) != nil {
+	resp, ok := r.View[metadata.Response]()
+	if !ok {
 		return
 	}
-	var data metadata.ResponseData
+	var waiting []int // the indexes of the topics without a key
 	for i := range resp.Topics().Len() {
 		t := resp.Topics().At(i)
-		if name := string(t.Topic()); t.Partitions().Len() == 0 || !encrypted(name) || keys.get(name).ready() {
-			continue
-		}
-		if data.Topics == nil {
-			resp.BorrowTo(&data)
-		}
-		for j := range data.Topics[i].Partitions {
-			p := &data.Topics[i].Partitions[j]
-			p.LeaderID, p.ErrorCode = -1, fastcodec.CodeLeaderNotAvailable
+		if name := string(t.Topic()); t.Partitions().Len() > 0 && encrypted(name) && !keys.get(name).ready() {
+			waiting = append(waiting, i)
 		}
 	}
-	if data.Topics != nil {
-		r.Replace(&data)
+	if len(waiting) == 0 {
+		return
 	}
+	r.Edit[metadata.Response](func(d *metadata.ResponseData) {
+		for _, i := range waiting {
+			for j := range d.Topics[i].Partitions {
+				p := &d.Topics[i].Partitions[j]
+				p.LeaderID, p.ErrorCode = -1, fastcodec.CodeLeaderNotAvailable
+			}
+		}
+	})
 }

@@ -11,12 +11,14 @@ import (
 	"strconv"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
 	"github.com/kafkawire/kafkawire/fastcodec/api/incrementalalterconfigs"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/fastcodec/client"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy"
 	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
@@ -279,6 +281,42 @@ func TestStopClosesPortsAndConnections(t *testing.T) {
 	if _, err := conn.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("the connection is still open: %v", err)
 	}
+}
+
+func TestStopWaitsForARequestInFlight(t *testing.T) {
+	r := newRig(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	ended := make(chan error, 1)
+	broker := brokertest.Broker{Answer: func(req brokertest.Request) fastcodec.Appender {
+		if req.Key() == fastcodec.Metadata {
+			return new(metadata.ResponseData)
+		}
+		cancel()
+		time.Sleep(50 * time.Millisecond)
+		if len(ended) > 0 {
+			t.Error("run has returned with a request in flight")
+		}
+		return new(produce.ResponseData)
+	}}
+	bootstrap := brokertest.Listen(t, broker.Serve)
+	go func() { ended <- run(ctx, r.first, bootstrap, r.options) }()
+	r.await("the first port opens", func() bool { return accepts(r.first) })
+	c, err := client.Dial(t.Context(), address(r.first), client.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = c.DoVersion(t.Context(), 9, &produce.RequestData{Acks: 1}, new(produce.Response))
+	c.Close()
+	if err := errors.Join(err, <-ended); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestRelayOutlastsAFailedAccept(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		brokertest.CheckAcceptLoop(t, func(l net.Listener) { serve(t.Context(), nil, l, nil) })
+	})
 }
 
 func TestClientsOfAnEarlierRunFindTheirPort(t *testing.T) {

@@ -15,8 +15,8 @@ import (
 func Example() {
 	var h proxy.Handler
 	h.HandleRequest(fastcodec.Heartbeat, func(r *proxy.Request) {
-		var req heartbeat.Request
-		if r.Parse(&req) != nil {
+		req, ok := r.View[heartbeat.Request]()
+		if !ok {
 			return
 		}
 		fmt.Printf("%s is in group %s\n", r.ClientID(), req.GroupID())

@@ -3,7 +3,12 @@
 package main
 
 import (
+	"context"
 	"log"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec/proxy"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
@@ -11,25 +16,32 @@ import (
 )
 
 func main() {
-	if err := start(); err != nil {
+	s, err := newServer()
+	if err != nil {
 		log.Fatal(err)
 	}
-	select {}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	if err := s.Start(); err != nil { // returns at once
+		log.Fatal(err)
+	}
+	<-ctx.Done()
+	limit, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	defer cancel()
+	if err := s.Shutdown(limit); err != nil {
+		log.Fatal(err)
+	}
 }
 
-func start() error {
+func newServer() (*proxy.Server, error) {
 	o := proxy.ServerOptions{
 		Listen:    "127.0.0.1:19092",
 		Ports:     proxy.PortRange{Low: 19100, High: 19191},
 		Bootstrap: []string{"127.0.0.1:9092"},
+		Handler:   proxy.DenyTopics("payroll"),
 	}
-	o.Handler = proxy.DenyTopics("payroll")
 	o.Edits.Records.Response = maskCards
-	s, err := proxy.NewServer(o)
-	if err != nil {
-		return err
-	}
-	return s.Start()
+	return proxy.NewServer(o)
 }
 
 // maskCards returns the function for a topic's records, or nil to leave them alone.
