@@ -45,94 +45,128 @@ var idUses = [256]idUse{
 	fastcodec.ReadShareGroupStateSummary: {byID: true, since: 0, newRequest: func() lend.AnyView { return new(readsharegroupstatesummary.Request) }},
 }
 
-// noteAll calls note with each topic id in a view from newRequest.
+// noteAll calls note with each unknown topic id in a view from newRequest.
 func (s *search) noteAll(m lend.AnyView) {
 	switch m := m.(type) {
 	case *produce.Request:
 		for l, i := m.Topics(), 0; i < l.Len(); i++ {
 			v := l.At(i)
-			s.note(v.TopicID())
+			if id := v.TopicID(); !s.knows(id) {
+				s.note(id)
+			}
 		}
 	case *fetch.Request:
 		for l, i := m.Topics(), 0; i < l.Len(); i++ {
 			v := l.At(i)
-			s.note(v.TopicID())
+			if id := v.TopicID(); !s.knows(id) {
+				s.note(id)
+			}
 		}
 		for l, i := m.ForgottenTopicsData(), 0; i < l.Len(); i++ {
 			v := l.At(i)
-			s.note(v.TopicID())
+			if id := v.TopicID(); !s.knows(id) {
+				s.note(id)
+			}
 		}
 	case *metadata.Request:
 		for l, i := m.Topics(), 0; i < l.Len(); i++ {
 			v := l.At(i)
-			s.note(v.TopicID())
+			if id := v.TopicID(); !s.knows(id) {
+				s.note(id)
+			}
 		}
 	case *offsetcommit.Request:
 		for l, i := m.Topics(), 0; i < l.Len(); i++ {
 			v := l.At(i)
-			s.note(v.TopicID())
+			if id := v.TopicID(); !s.knows(id) {
+				s.note(id)
+			}
 		}
 	case *offsetfetch.Request:
 		for l, i := m.Groups(), 0; i < l.Len(); i++ {
 			v := l.At(i)
 			for l, i := v.Topics(), 0; i < l.Len(); i++ {
 				v := l.At(i)
-				s.note(v.TopicID())
+				if id := v.TopicID(); !s.knows(id) {
+					s.note(id)
+				}
 			}
 		}
 	case *deletetopics.Request:
 		for l, i := m.Topics(), 0; i < l.Len(); i++ {
 			v := l.At(i)
-			s.note(v.TopicID())
+			if id := v.TopicID(); !s.knows(id) {
+				s.note(id)
+			}
 		}
 	case *txnoffsetcommit.Request:
 		for l, i := m.Topics(), 0; i < l.Len(); i++ {
 			v := l.At(i)
-			s.note(v.TopicID())
+			if id := v.TopicID(); !s.knows(id) {
+				s.note(id)
+			}
 		}
 	case *consumergroupheartbeat.Request:
 		for l, i := m.Topics(), 0; i < l.Len(); i++ {
 			v := l.At(i)
-			s.note(v.TopicID())
+			if id := v.TopicID(); !s.knows(id) {
+				s.note(id)
+			}
 		}
 	case *sharefetch.Request:
 		for l, i := m.Topics(), 0; i < l.Len(); i++ {
 			v := l.At(i)
-			s.note(v.TopicID())
+			if id := v.TopicID(); !s.knows(id) {
+				s.note(id)
+			}
 		}
 		for l, i := m.ForgottenTopicsData(), 0; i < l.Len(); i++ {
 			v := l.At(i)
-			s.note(v.TopicID())
+			if id := v.TopicID(); !s.knows(id) {
+				s.note(id)
+			}
 		}
 	case *shareacknowledge.Request:
 		for l, i := m.Topics(), 0; i < l.Len(); i++ {
 			v := l.At(i)
-			s.note(v.TopicID())
+			if id := v.TopicID(); !s.knows(id) {
+				s.note(id)
+			}
 		}
 	case *initializesharegroupstate.Request:
 		for l, i := m.Topics(), 0; i < l.Len(); i++ {
 			v := l.At(i)
-			s.note(v.TopicID())
+			if id := v.TopicID(); !s.knows(id) {
+				s.note(id)
+			}
 		}
 	case *readsharegroupstate.Request:
 		for l, i := m.Topics(), 0; i < l.Len(); i++ {
 			v := l.At(i)
-			s.note(v.TopicID())
+			if id := v.TopicID(); !s.knows(id) {
+				s.note(id)
+			}
 		}
 	case *writesharegroupstate.Request:
 		for l, i := m.Topics(), 0; i < l.Len(); i++ {
 			v := l.At(i)
-			s.note(v.TopicID())
+			if id := v.TopicID(); !s.knows(id) {
+				s.note(id)
+			}
 		}
 	case *deletesharegroupstate.Request:
 		for l, i := m.Topics(), 0; i < l.Len(); i++ {
 			v := l.At(i)
-			s.note(v.TopicID())
+			if id := v.TopicID(); !s.knows(id) {
+				s.note(id)
+			}
 		}
 	case *readsharegroupstatesummary.Request:
 		for l, i := m.Topics(), 0; i < l.Len(); i++ {
 			v := l.At(i)
-			s.note(v.TopicID())
+			if id := v.TopicID(); !s.knows(id) {
+				s.note(id)
+			}
 		}
 	}
 }

@@ -51,7 +51,7 @@ import (
 var idUses = [256]idUse{
 %s}
 
-// noteAll calls note with each topic id in a view from newRequest.
+// noteAll calls note with each unknown topic id in a view from newRequest.
 func (s *search) noteAll(m lend.AnyView) {
 switch m := m.(type) {
 %s}
@@ -91,7 +91,7 @@ func (g *writer) versionsByID(s *slots.Struct, within schema.Versions) schema.Ve
 // noteIDs writes the statements that pass the ids in the view v of s to a search.
 func (g *writer) noteIDs(v string, s *slots.Struct) {
 	if id := g.idOf(s); id != nil {
-		g.p("s.note(%s.%s())", v, id.GoName)
+		g.p("if id := %s.%s(); !s.knows(id) {\ns.note(id)\n}", v, id.GoName)
 	}
 	for _, f := range s.Fields {
 		switch {
