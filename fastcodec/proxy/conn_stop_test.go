@@ -48,6 +48,19 @@ func serveStoppable(t *testing.T, p *Proxy, dialTime time.Duration) stoppable {
 	return s
 }
 
+// serveOverTLS12 is like serveStoppable, for a broker with TLS 1.2.
+func serveOverTLS12(t *testing.T) stoppable {
+	client, front := brokertest.Pipe(1 << 20)
+	far, back := brokertest.Pipe(1 << 20)
+	config := brokertest.TLS(t)
+	config.ServerName, config.MaxVersion = "127.0.0.1", tls.VersionTLS12
+	s := stoppable{proxy: newProxy(t, Options{}), client: client, broker: tls.Server(far, config), result: make(chan error, 1)}
+	go func() {
+		s.result <- s.proxy.ServeConn(t.Context(), front, func(context.Context) (net.Conn, error) { return tls.Client(back, config), nil })
+	}()
+	return s
+}
+
 // shutDown begins a Shutdown. The result waits for it, and checks its error and how long it took.
 func (s stoppable) shutDown(t *testing.T) (check func(want error, most time.Duration)) {
 	synctest.Wait()
@@ -187,6 +200,30 @@ func TestStopReportsAProducerThatNeverReads(t *testing.T) {
 	})
 }
 
+// The process ends after its Shutdown, and a container's end takes along what its kernel hasn't sent.
+func TestStopWaitsUntilAPausedBrokerHasReadAcks0(t *testing.T) {
+	for pause, serve := range map[time.Duration]func(*testing.T) stoppable{
+		30 * time.Second: serveOverTLS12,
+		9 * time.Second: func(t *testing.T) stoppable { // an unknown wrapper may hide TLS, whose end Kafka can overlook
+			return serveStoppable(t, newProxy(t, Options{}), 0)
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := serve(t)
+			carry(t, s.client, s.broker, wholeAcks0(1), wholeAcks0(1))
+			check := s.shutDown(t)
+			s.client.Write(wholeAcks0(2))
+			s.client.Close()
+			time.Sleep(pause)
+			if len(s.result) > 0 {
+				t.Errorf("the connection has ended within %v, before the broker has read it", pause)
+			}
+			equal(t, "requests", <-s.received(), wholeAcks0(2))
+			check(nil, pause)
+		})
+	}
+}
+
 func TestStopForwardsAPausedRequestAndThoseReadWithIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := serveStoppable(t, newProxy(t, asSidecar(Options{Handler: handle(fastcodec.Heartbeat, func(r *Request) {
@@ -303,12 +340,7 @@ func TestClientThatStopsReadingIsClosed(t *testing.T) {
 // With TLS 1.2, Kafka takes the end of its input for the end of both directions.
 func TestBrokerWithTLS12LearnsOfAHalfCloseAfterItsResponse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		client, front := brokertest.Pipe(1 << 20)
-		far, back := brokertest.Pipe(1 << 20)
-		config := brokertest.TLS(t)
-		config.ServerName, config.MaxVersion = "127.0.0.1", tls.VersionTLS12
-		s := stoppable{proxy: newProxy(t, Options{}), client: client, broker: tls.Server(far, config)}
-		go s.proxy.ServeConn(t.Context(), front, func(context.Context) (net.Conn, error) { return tls.Client(back, config), nil })
+		s := serveOverTLS12(t)
 		carry(t, s.client, s.broker, wholeBeat(1), wholeBeat(1))
 		s.client.(halfCloser).CloseWrite()
 		closed := s.received()
