@@ -49,6 +49,9 @@ func (r *results) markdown() []byte {
 	for _, x := range r.rows {
 		switch {
 		case x.unit == "ns/varint":
+			if x.work == "UvarintAppend" && x.input == "1B" {
+				continue // it measures its loop's address; UvarintAppendAtEightPlaces has that size
+			}
 			if !slices.ContainsFunc(r.rows, func(y row) bool { return y.subject == x.subject && y.ratio.Center < x.ratio.Center }) {
 				name := strings.TrimSuffix(x.work+" by "+x.loop, " by ")
 				varints.set(name, x.input, x.ratioAndTime())
@@ -69,7 +72,7 @@ func (r *results) markdown() []byte {
 			newValues.set(x.input, allocationsColumn, x.bothAllocations())
 		case x.work == "Languages":
 			languages.set(x.input, x.peer, marked(x.ratio))
-		case x.work == "Answer", x.work == "Request", x.work == "Broker", x.work == "Batches", x.work == "Server", x.work == "Heap", x.work == "Relay", x.isCompressedRecords():
+		case x.work == "Answer", x.work == "Request", x.work == "View", x.work == "Broker", x.work == "Batches", x.work == "Server", x.work == "Heap", x.work == "Relay", x.isCompressedRecords():
 		case x.work == "Rewrite":
 			rewrites.add(x.input, "plain kmsg", x)
 		case x.work == "Reader":
@@ -88,6 +91,7 @@ func (r *results) markdown() []byte {
 	}
 	parts["reads"], parts["newValues"], parts["readers"] = reads.text("Read"), newValues.text("NewValues"), readers.text("Reader")
 	parts["answers"], parts["requests"] = r.waysTable("Answer"), r.waysTable("Request")
+	parts["views"] = r.waysTable("View")
 	parts["batches"] = r.batchTable()
 	parts["servers"], parts["heaps"], parts["relays"] = r.serverTable(), r.heapTable(), r.relayTable()
 	parts["root"] = r.rootTable()

@@ -61,7 +61,7 @@ func TestReportHasEachRowOnceInItsSection(t *testing.T) {
 		bothKmsgs("Request/input=Heartbeat,_structs", 3, 0.7)+bothKmsgs("Request/input=Heartbeat,_generated_writer", 4, 0.9)+
 		rounds("New/input=a_win", 3)+rounds("Records/input=a", 2)+strings.ReplaceAll(otherSide(rounds("Records/input=a", 1.3)), "kmsg", "scalar")+
 		rounds("Records/input=read_lz4", 4)+
-		strings.ReplaceAll(rounds("UvarintAppend/input=1B", 1.5), "record", "varint")+
+		strings.ReplaceAll(rounds("UvarintAppend/input=1B", 0.7)+rounds("UvarintAppend/input=2B", 1.5), "record", "varint")+
 		strings.NewReplacer("0 allocs/op", "14 p99-ms 20 resident-MiB", "75 allocs/op", "7 p99-ms 10 resident-MiB").Replace(rounds("Broker/input=held,_TLS,_Produce", 0.015)+rounds("Broker/input=held,_TLS,_Fetch", 2)))
 	text := string(r.markdown())
 	last := 0
