@@ -1,4 +1,4 @@
-// The limits that docs/memory.md and docs/limits.md list, as far as no other file tests them.
+// The limits that docs/limits.md lists, as far as no other file tests them.
 
 package proxy
 
