@@ -20,7 +20,7 @@ func TestReadmeHasThePublishedFigures(t *testing.T) {
 		}
 		time, _, _ := strings.Cut(figures.time(), "/")
 		want += fmt.Sprintf("| %s | %s | %s× | %s |\n", x.job, time, marked(figures.ratio), x.peer)
-		if strings.Contains(x.job, "DescribeQuorum") {
+		if x.work == "Read" && x.input == "Metadata" {
 			opening = append(opening, twoDigits(figures.ratio.Center)+" times")
 		}
 	}

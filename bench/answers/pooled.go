@@ -8,7 +8,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 )
 
-// A pooledServer is like a structServer, but releases its Encoder for each answer, as the README's program does.
+// A pooledServer is like a structServer, but releases its Encoder for each answer, as the README's server does.
 type pooledServer struct {
 	structServer
 	enc fastcodec.Encoder
