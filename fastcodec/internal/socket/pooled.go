@@ -9,8 +9,6 @@ import (
 
 // Pooled is [Memory] without a budget. It never waits. The zero value is ready for use.
 type Pooled struct {
-	Arrivals atomic.Uint32 // changes whenever a part of a large frame arrives
-
 	wait   []byte
 	inputs []*pool.Block // two while a frame moves to a larger one, the older first
 }
@@ -63,11 +61,10 @@ func (*Pooled) Capacity() int  { return MediumBuffer }
 // Reserves returns true, so that the Reader always settles, and resumes the yields that a large frame has deferred.
 func (*Pooled) Reserves() bool { return true }
 
-func (p *Pooled) Progress(int) { p.Arrivals.Add(1) }
-
 // Only a budget needs these.
 
 func (*Pooled) Settle(_, _ []byte) {}
+func (*Pooled) Progress(int)       {}
 func (*Pooled) Trim()              {}
 func (*Pooled) CountBuffer(int)    {}
 func (*Pooled) ExemptBuffer()      {}
