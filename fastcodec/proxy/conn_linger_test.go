@@ -31,14 +31,12 @@ func TestProducerWithAcks0NoticesTheEndAtOnce(t *testing.T) {
 	})
 	refused := request(fastcodec.Produce, 6, 2, "me", produceBody(6, 0, "null")...)
 	for name, x := range map[string]struct {
-		options      Options
-		sent         []byte
-		brokerCloses bool
+		options Options
+		sent    []byte
 	}{
-		"the broker closes":             {Options{Handler: refusesV6}, wholeAcks0(1), true},
-		"a refusal":                     {Options{Handler: refusesV6}, refused, false},
-		"a refusal, with a slow broker": {Options{Handler: refusesV6}, join(wholeAcks0(1), refused), false},
-		"no login":                      {Options{Handler: refusesV6, SASL: true}, wholeAcks0(1), false},
+		"a refusal":                     {Options{Handler: refusesV6}, refused},
+		"a refusal, with a slow broker": {Options{Handler: refusesV6}, join(wholeAcks0(1), refused)},
+		"no login":                      {Options{Handler: refusesV6, SASL: true}, wholeAcks0(1)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -46,9 +44,6 @@ func TestProducerWithAcks0NoticesTheEndAtOnce(t *testing.T) {
 				go io.Copy(io.Discard, p.broker)
 				p.client.Write(x.sent)
 				synctest.Wait()
-				if x.brokerCloses {
-					p.broker.Close()
-				}
 				if n := p.unnoticedWrites(wholeAcks0(3)); n > 1 { // TCP reports a close at the second write
 					t.Errorf("%d requests were lost before a write failed", n)
 				}
@@ -56,35 +51,4 @@ func TestProducerWithAcks0NoticesTheEndAtOnce(t *testing.T) {
 			})
 		})
 	}
-}
-
-// A reset could destroy the responses that such a client hasn't read yet.
-func TestClientThatReadsMayFinishSending(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		p := servePiped(t, Options{Observe: func(Exchange) {}})
-		carry(t, p.client, p.broker, wholeBeat(1), wholeBeat(1))
-		p.broker.Write(response(1, 0, 0))
-		p.broker.Close()
-		if n := p.unnoticedWrites(wholeBeat(2)); n < 50 {
-			t.Errorf("a write failed after %d others", n)
-		}
-		got, _ := io.ReadAll(p.client)
-		equal(t, "response", got, response(1, 0, 0))
-	})
-}
-
-// A consumer on the same connection reads, so it sees the end of the stream. A reset could destroy its records.
-func TestClientThatAlsoFetchesMayFinishSending(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		p := servePiped(t, Options{Handler: handle(fastcodec.Produce, func(r *Request) { r.Refuse(fastcodec.CodePolicyViolation, "") })})
-		fetched := responseFrame(t, 12, 1, fetchAnswer(1000, 1))
-		carry(t, p.client, p.broker, fetchRequest(t, 1), fetchRequest(t, 1))
-		p.broker.Write(fetched)
-		synctest.Wait()
-		if n := p.unnoticedWrites(wholeAcks0(2)); n < 50 {
-			t.Errorf("a write failed after %d others", n)
-		}
-		got, _ := io.ReadAll(p.client)
-		equal(t, "response", got, fetched)
-	})
 }

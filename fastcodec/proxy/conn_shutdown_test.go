@@ -1,3 +1,5 @@
+// What only the proxy has at a stop. The table in internal/endtest has the stops that it shares with a relay's Link.
+
 package proxy
 
 import (
@@ -13,6 +15,7 @@ import (
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
 )
 
 func TestConnectionThatEndsForItsOwnReasonFailsNoShutdown(t *testing.T) {
@@ -48,42 +51,6 @@ func TestConnectionThatEndsForItsOwnReasonFailsNoShutdown(t *testing.T) {
 		c.CloseWrite()
 		if err := <-done; err != nil {
 			t.Errorf("%s: %v", reason, err)
-		}
-	}
-}
-
-func TestContextThatEndsAfterTheLastResponseFailsNoShutdown(t *testing.T) {
-	t.Parallel() // it mostly waits
-	silent := request(fastcodec.Produce, 7, 1, "me", produceBody(7, 0, "null")...)
-	for _, client := range []string{"idle", "acks 0"} {
-		arrived := make(chan struct{})
-		h := handle(fastcodec.Produce, func(r *Request) {
-			if client == "idle" {
-				r.Answer(&fastcodec.Raw{0, 0, 0, 0, 0, 0, 0, 0}) // no topics
-			}
-			close(arrived)
-		})
-		s, _ := startServer(t, ServerOptions{Options: Options{Handler: h}, Bootstrap: []string{"broker.test:1"},
-			DialFunc: func(context.Context, string, string) (net.Conn, error) {
-				near, far := net.Pipe()
-				go io.Copy(io.Discard, far)
-				return near, nil
-			}})
-		c := connect(t, s.Addr())
-		if client == "idle" {
-			c.Write(request(fastcodec.Produce, 7, 1, "me", produceBody(7, 1, "null")...))
-		} else {
-			c.Write(silent)
-		}
-		<-arrived
-		ctx, cancel := context.WithCancel(t.Context())
-		done := make(chan error)
-		go func() { done <- s.Shutdown(ctx) }()
-		io.ReadAll(c) // the proxy now waits for c to close
-		cancel()
-		// With acks 0, nothing shows that the broker has read the request.
-		if err := <-done; (err != nil) != (client == "acks 0") {
-			t.Errorf("%s: error %v", client, err)
 		}
 	}
 }
@@ -167,72 +134,27 @@ func TestShutdownForwardsWhatItHasReadOrFails(t *testing.T) {
 	}
 }
 
-func TestShutdownGivesUpOnlyResponsesThatCanBeAskedForAgain(t *testing.T) {
-	of := func(key fastcodec.APIKey) []byte { return request(key, 1, 1, "me") }
-	produce := func(acks int16) []byte {
-		return request(fastcodec.Produce, 7, 2, "me", produceBody(7, acks, "null")...)
-	}
-	fetch, unread := request(fastcodec.Fetch, 12, 1, "me", 0), response(1, 0, 0, 0, 0)
-	for name, test := range map[string]struct {
-		requests, responses []byte // the client reads nothing
-		ends                bool
-	}{
-		"JoinGroup":                  {of(fastcodec.JoinGroup), nil, true},
-		"SyncGroup":                  {of(fastcodec.SyncGroup), nil, true},
-		"Fetch":                      {fetch, nil, true},
-		"stalled consumer":           {fetch, unread, true},
-		"stalled producer":           {produce(1), response(2, emptyProduce1...), false},
-		"ShareFetch":                 {request(fastcodec.ShareFetch, 1, 1, "me", 0), nil, false},
-		"Produce after a Fetch":      {join(fetch, produce(1)), nil, false},
-		"acks 0 after a Fetch":       {join(fetch, produce(0)), nil, false},
-		"half a request after Fetch": {join(fetch, produce(1)[:6]), nil, true},
-		"half a forwarded request":   {join(fetch, wholeBeat(2)[:20]), nil, false},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			client, front := net.Pipe()
-			broker, back := net.Pipe()
-			c := newProxy(t, Options{Observe: func(Exchange) {}}).newConn(t.Context(), front)
-			done := make(chan error)
-			go func() { done <- c.serve(t.Context(), func(context.Context) (net.Conn, error) { return back, nil }) }()
-			go io.Copy(io.Discard, broker)
-			client.Write(test.requests)
-			synctest.Wait()
-			if test.responses != nil {
-				// The goroutine of requests would wait for a mutex, which stops the fake clock.
-				c.drain()
-				synctest.Wait()
-				broker.Write(test.responses)
+func TestShutdownForwardsAPausedRequestAndThoseReadWithIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newProxy(t, asSidecar(Options{Handler: handle(fastcodec.Heartbeat, func(r *Request) {
+			if r.Value == nil {
+				r.Value = "held"
+				time.AfterFunc(3*time.Second, r.Hold())
 			}
-			go c.shutDown(context.Background())
-			if time.Sleep(time.Second); c.hasEnded() {
-				t.Errorf("%s: the connection has ended after a second", name)
-			}
-			if time.Sleep(2 * time.Second); c.hasEnded() != test.ends {
-				t.Errorf("%s: ended after 3 seconds: %t", name, !test.ends)
-			}
-			c.end(net.ErrClosed)
-			if <-done; test.ends && c.mayHaveLost() {
-				t.Errorf("%s: the shutdown would fail", name)
-			}
-		})
-	}
-}
-
-func TestShutdownEndsWithoutAnErrorDuringARebalance(t *testing.T) {
-	t.Parallel() // it mostly waits
-	joined := make(chan struct{})
-	b := startBroker(t, answers(func(key fastcodec.APIKey, _ int16, _ []byte) []byte {
-		if key == fastcodec.JoinGroup {
-			close(joined)
+		})}))
+		client, front := brokertest.Pipe(1 << 20)
+		broker, back := brokertest.Pipe(1 << 20)
+		go p.ServeConn(t.Context(), front, func(context.Context) (net.Conn, error) { return back, nil })
+		sent := join(wholeBeat(1), wholeBeat(2))
+		client.Write(sent)
+		synctest.Wait()
+		begun, done := time.Now(), make(chan error)
+		go func() { done <- p.Shutdown(t.Context()) }()
+		expectBytes(t, broker, sent)
+		answers := join(response(1, beaten...), response(2, beaten...))
+		carry(t, broker, client, answers, answers)
+		if err := <-done; err != nil || time.Since(begun) > 8*time.Second {
+			t.Errorf("Shutdown returns %v after %v", err, time.Since(begun))
 		}
-		return nil
-	}))
-	s, _ := startServer(t, ServerOptions{Bootstrap: []string{b.Addr().String()}})
-	connect(t, s.Addr()).Write(request(fastcodec.JoinGroup, 1, 1, "me"))
-	<-joined
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	if err := s.Shutdown(ctx); err != nil {
-		t.Error(err)
-	}
+	})
 }

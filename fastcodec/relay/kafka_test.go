@@ -75,13 +75,11 @@ func orders(id int32, acks int16) string {
 // With TLS, it acts as if each close_notify alert arrived together with a request: it closes only at
 // the end of the TCP stream, and with TLS 1.2 it answers nothing after the alert.
 type kafka struct {
-	tls     uint16                  // the version, or 0
-	beneath func(net.Conn) net.Conn // what the relay puts beneath TLS
-	late    bool                    // it ends its handshake late, and drops everything if the TCP stream has ended by then
-	pause   time.Duration           // before the first read
-	delay   time.Duration           // for each request
-	size    int                     // of each answer
-	code    fastcodec.ErrorCode     // of each partition; with acks 0, an error closes the connection
+	tls   uint16              // the version, or 0
+	pause time.Duration       // before the first read
+	delay time.Duration       // for each request
+	size  int                 // of each answer
+	code  fastcodec.ErrorCode // of each partition; with acks 0, an error closes the connection
 
 	stored atomic.Int32 // Produce requests
 	acks   atomic.Int32 // of the last one
@@ -92,20 +90,13 @@ func (k *kafka) dial(t *testing.T) net.Conn {
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
 	conn, far := pipes(t)
-	ahead := &readAhead{Conn: far}
 	stream := far
-	if k.beneath != nil {
-		conn = k.beneath(conn)
-	}
 	if k.tls != 0 {
-		conn, stream = secure(t, k.tls, conn, ahead)
+		conn, stream = secure(t, k.tls, conn, far)
 	}
 	running.Go(func() {
 		defer far.Close()
 		time.Sleep(k.pause)
-		if k.late && ahead.endsWithin(2*time.Second) {
-			return
-		}
 		requests := make(chan []byte, 1000)
 		running.Go(func() { readFrames(stream, requests) })
 		if k.serve(stream, requests) {
@@ -161,24 +152,4 @@ func (k *kafka) wantStored(t *testing.T, want int32) {
 	if got := k.stored.Load(); got != want {
 		t.Errorf("%d requests are stored, want %d", got, want)
 	}
-}
-
-// A readAhead can look for the end of its stream, and keeps the bytes before that.
-type readAhead struct {
-	net.Conn
-	read bytes.Buffer
-}
-
-func (c *readAhead) Read(p []byte) (int, error) {
-	if c.read.Len() > 0 {
-		return c.read.Read(p)
-	}
-	return c.Conn.Read(p)
-}
-
-func (c *readAhead) endsWithin(d time.Duration) bool {
-	c.SetReadDeadline(time.Now().Add(d))
-	defer c.SetReadDeadline(time.Time{})
-	_, err := c.read.ReadFrom(c.Conn)
-	return err == nil
 }
