@@ -98,7 +98,7 @@ func (t *Tap) requestAt(b []byte) (end int, g guess) {
 	if len(b) < end {
 		return end, partly
 	}
-	if known && !t.afford(payload) {
+	if _, readsHeader := key.RequestHeaderVersion(version); readsHeader && !t.afford(payload) {
 		return 0, noFrame
 	}
 	_, body, err := fastcodec.ParseRequest(payload)

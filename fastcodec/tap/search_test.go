@@ -37,8 +37,9 @@ func TestSearchPaysForHeaders(t *testing.T) {
 	tags := join(binary.AppendUvarint(nil, fields), make([]byte, 2*fields-1), []byte{100})
 	asked := request(fastcodec.Metadata, 12, 7, "me", tags...)
 	for name, try := range map[string]func(*Tap){
-		"request":  func(x *Tap) { x.requestAt(asked) },
-		"response": func(x *Tap) { x.trailing(&entry{head: binary.BigEndian.Uint64(asked[4:])}, response(7, tags...)[4:]) },
+		"request":           func(x *Tap) { x.requestAt(asked) },
+		"newer ApiVersions": func(x *Tap) { x.requestAt(request(fastcodec.APIVersions, 99, 7, "me", tags...)) },
+		"response":          func(x *Tap) { x.trailing(&entry{head: binary.BigEndian.Uint64(asked[4:])}, response(7, tags...)[4:]) },
 	} {
 		var x Tap
 		try(&x)
