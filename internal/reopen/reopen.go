@@ -29,7 +29,9 @@ func (l Listener) Close() error {
 func Listen(ctx context.Context, network, address string) (net.Listener, error) {
 	var l Listener
 	config := net.ListenConfig{Control: func(network, resolved string, _ syscall.RawConn) error {
-		l.Hold = hold(network, resolved) // now, since no socket can be bound to a port that listens
+		if l.Hold == nil { // package net tries again if Multipath TCP fails
+			l.Hold = hold(network, resolved) // now, since no socket can be bound to a port that listens
+		}
 		return nil
 	}}
 	var err error
