@@ -73,6 +73,7 @@ func TestOnSockets(t *testing.T) {
 	for _, r := range []row{
 		{"busy producer with acks 0", forwarders, func(w *world) { stopBusyProducer(w, 0, time.Minute) }},
 		{"busy producer with acks 1", forwarders, func(w *world) { stopBusyProducer(w, 1, time.Minute) }},
+		{"silent producer never reads", forwarders, stopDeafProducer},
 	} {
 		r.each(t, func(t *testing.T, s subject, version uint16) {
 			t.Parallel() // it mostly waits
