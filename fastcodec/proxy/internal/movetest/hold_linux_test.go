@@ -6,6 +6,8 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"os"
+	"strconv"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -47,6 +49,23 @@ func isHandedOut(t *testing.T, port int) bool {
 		t.Skip("IP_LOCAL_PORT_RANGE: ", refusal)
 	}
 	return err == nil
+}
+
+// socketsAt returns how many sockets of this process have a port of IPv4, and no peer.
+func socketsAt(t *testing.T, port int) (n int) {
+	files, err := os.ReadDir("/proc/self/fd")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, file := range files {
+		fd, _ := strconv.Atoi(file.Name())
+		local, _ := syscall.Getsockname(fd)
+		peer, _ := syscall.Getpeername(fd)
+		if at, ok := local.(*syscall.SockaddrInet4); ok && at.Port == port && peer == nil {
+			n++
+		}
+	}
+	return n
 }
 
 // The Server has real sockets, and broker 2 has a port from the range of outgoing connections.
@@ -95,6 +114,11 @@ func TestClosedPortIsHeld(t *testing.T) {
 				running.Store(2)
 				if err := errors.Join(ask(server.Addr()), ask(second)); err != nil {
 					t.Fatalf("before outage %d: %v", outage, err)
+				}
+				for end := time.Now().Add(5 * time.Second); socketsAt(t, second.Port) != 2; time.Sleep(10 * time.Millisecond) { // a client that was reset has no peer either
+					if time.Now().After(end) {
+						t.Fatalf("before outage %d: %d sockets have the port, want its listener and one hold", outage, socketsAt(t, second.Port))
+					}
 				}
 				running.Store(1)
 				for end := time.Now().Add(20 * time.Second); !errors.Is(ask(second), syscall.ECONNREFUSED); time.Sleep(10 * time.Millisecond) {
