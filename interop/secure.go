@@ -173,6 +173,7 @@ ssl.keystore.location=%[3]s/client.pem
 	return errors.Join(
 		x.authority.Issue("broker", brokerHost),
 		x.authority.Issue("proxy", clientName, "*."+clientName),
+		x.authority.Issue("local", clientHost),
 		x.authority.Issue("client"),
 		os.WriteFile(filepath.Join(x.certs, "client.properties"), []byte(settings), 0o600),
 		os.WriteFile(x.hosts, []byte(names+"\n"), 0o644))
