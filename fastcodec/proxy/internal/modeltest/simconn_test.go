@@ -32,6 +32,7 @@ type simConn struct {
 	opened, ready time.Duration // when it was dialed, and when the login was complete
 	attempts      []*attempt
 	halfClosed    time.Duration // when the client closed its side, or 0
+	stayed        time.Duration // when the client last finished a round, and kept the connection
 	timedOut      bool          // the client has given up waiting for a response
 }
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/stop"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy"
 )
 
@@ -227,10 +228,17 @@ func (s *simulation) checkShutdowns() {
 			if s.drainTime >= requestTimeout {
 				s.fault("the Shutdown at %v hasn't ended in time", e.from)
 			}
+		case errors.Is(err, stop.ErrStillSending) && slices.ContainsFunc(s.clients, func(c *simClient) bool { return c.overlooks(e) }):
 		default:
 			s.fault("nothing has disturbed the Shutdown at %v, but it returns: %v", e.from, err)
 		}
 	}
+}
+
+// overlooks reports whether the client has sent records with acks 0 during a stop, and then slept without closing.
+// Shutdown can't tell that from a producer whose records are still under way.
+func (c *simClient) overlooks(e event) bool {
+	return c.acks == 0 && slices.ContainsFunc(c.conns, func(conn *simConn) bool { return conn.opened <= e.from && e.from <= conn.stayed })
 }
 
 func (s *simulation) refuses(topic string) bool {
