@@ -19,7 +19,11 @@ func TestReadmeHasThePublishedFigures(t *testing.T) {
 			t.Fatal(err)
 		}
 		time, _, _ := strings.Cut(figures.time(), "/")
-		want += fmt.Sprintf("| %s | %s | %s× | %s |\n", x.job, time, marked(figures.ratio), x.peer)
+		speedup := marked(figures.ratio)
+		if speedup != "tie" {
+			speedup += "×"
+		}
+		want += fmt.Sprintf("| %s | %s | %s | %s |\n", x.job, time, speedup, x.peer)
 		if x.work == "Read" && x.input == "Metadata" {
 			opening = append(opening, twoDigits(figures.ratio.Center)+" times")
 		}
