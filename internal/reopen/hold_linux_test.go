@@ -20,7 +20,23 @@ func isBound(t *testing.T, address string) bool {
 	return errors.Is(err, syscall.EADDRINUSE)
 }
 
+// freePort returns a port that is free at all addresses. One that is free at a single address
+// can still have another program's closed connections at the others.
+func freePort(t *testing.T) string {
+	l, err := net.Listen("tcp", ":0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	return strconv.Itoa(l.Addr().(*net.TCPAddr).Port)
+}
+
 func TestHoldHasTheAddressesOfItsListener(t *testing.T) {
+	probe, err := net.Listen("tcp", "[::1]:0")
+	if err != nil {
+		t.Skip("no IPv6: ", err)
+	}
+	probe.Close()
 	for host, want := range map[string]map[string]bool{
 		"127.0.0.1": {"127.0.0.1": true, "127.0.0.2": false, "::1": false},
 		"::1":       {"127.0.0.1": false, "::1": true},
@@ -29,12 +45,7 @@ func TestHoldHasTheAddressesOfItsListener(t *testing.T) {
 		"":          {"127.0.0.2": true, "::1": true},
 	} {
 		t.Run(host, func(t *testing.T) {
-			free, err := net.Listen("tcp", "[::1]:0")
-			if err != nil {
-				t.Skip("no IPv6: ", err)
-			}
-			free.Close()
-			port := strconv.Itoa(free.Addr().(*net.TCPAddr).Port)
+			port := freePort(t)
 			l, err := Listen(t.Context(), "tcp", net.JoinHostPort(host, port))
 			if err != nil {
 				t.Fatal(err)
