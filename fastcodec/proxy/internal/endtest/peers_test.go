@@ -70,6 +70,7 @@ type delays = map[fastcodec.APIKey]time.Duration
 type kafka struct {
 	late        bool          // it ends its handshake late, and drops everything if the TCP stream has ended by then
 	pause       time.Duration // before the first read
+	dies        bool          // it resets the connection in place of that read
 	delays      delays        // for each request of an API
 	padding     int           // of each response but those to ApiVersions and Metadata
 	closesAt    int32         // it closes in place of serving the request with this id, as after an error with acks 0
@@ -107,6 +108,10 @@ func (k *kafka) serve(w *world, socket net.Conn) {
 		conn = secure
 	}
 	if !sleep(w.Context(), k.pause) || k.late && w.tls == tls.VersionTLS13 && ahead.endsWithin(2*time.Second) {
+		return
+	}
+	if k.dies {
+		socket.(interface{ SetLinger(int) error }).SetLinger(0)
 		return
 	}
 	var ended atomic.Bool
