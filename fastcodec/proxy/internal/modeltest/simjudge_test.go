@@ -238,7 +238,10 @@ func (s *simulation) checkShutdowns() {
 // overlooks reports whether the client has sent records with acks 0 during a stop, and then slept without closing.
 // Shutdown can't tell that from a producer whose records are still under way.
 func (c *simClient) overlooks(e event) bool {
-	return c.acks == 0 && slices.ContainsFunc(c.conns, func(conn *simConn) bool { return conn.opened <= e.from && e.from <= conn.stayed })
+	return c.acks == 0 && slices.ContainsFunc(c.conns, func(conn *simConn) bool {
+		sent := slices.ContainsFunc(conn.attempts, func(a *attempt) bool { return e.from <= a.written && a.written <= conn.stayed })
+		return conn.opened <= e.from && sent
+	})
 }
 
 func (s *simulation) refuses(topic string) bool {
