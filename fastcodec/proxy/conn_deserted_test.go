@@ -115,6 +115,47 @@ func TestClientsThatHaveLeftAFrozenBrokerGiveWay(t *testing.T) {
 	}
 }
 
+// Clients of a frozen broker time out together, and so connect again together.
+func TestBurstOfClientsFindsThoseThatHaveLeft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const front, most = "10.0.0.1:9092", 20
+		var network brokertest.Network
+		thaw := make(chan struct{})
+		s, err := NewServer(ServerOptions{Listen: front, ListenFunc: network.Listen, Ports: PortRange{19100, 19105}, MaxConnections: most,
+			Logger: slog.New(slog.DiscardHandler), Bootstrap: []string{"10.0.0.2:9092"}, DialFunc: frozenDial(t, thaw, nil)})
+		if err == nil {
+			err = s.Start()
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.Close()
+		connect := func(n int) (conns []net.Conn) {
+			for range n {
+				c, err := network.Dial(t.Context(), "tcp", front)
+				if err != nil {
+					t.Fatal(err)
+				}
+				c.Write(beatOf(1))
+				synctest.Wait()
+				conns = append(conns, c)
+			}
+			return conns
+		}
+		for _, c := range connect(most/2 + 1) {
+			c.Close()
+		}
+		time.Sleep(3 * leftGrace)
+		again := connect(most/2 + 1)
+		close(thaw)
+		for i, c := range again {
+			if _, err := io.ReadFull(c, make([]byte, len(response(1, 0, 0)))); err != nil {
+				t.Errorf("client %d: %v", i, err)
+			}
+		}
+	})
+}
+
 func TestHalfClosedClientOfASlowBrokerKeepsItsPlace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const front, requests = "10.0.0.1:9092", 20
