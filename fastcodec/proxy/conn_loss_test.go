@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"io"
 	"log/slog"
+	"net"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -61,4 +63,39 @@ func TestLossOfDelayedRecordsWithoutAcksIsLogged(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A resetAtEnd reports its peer's close as a reset.
+type resetAtEnd struct{ net.Conn }
+
+func (c resetAtEnd) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if err == io.EOF {
+		err = syscall.ECONNRESET
+	}
+	return n, err
+}
+
+func TestResetOfAnIdleBrokerIsNotBlamedOnAHold(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newProxy(t, Options{Handler: handle(fastcodec.Produce, func(r *Request) {
+			if r.Value == nil {
+				r.Value = time.AfterFunc(time.Second, r.Hold())
+			}
+		})})
+		log := new(lines)
+		p.log.log = slog.New(slog.NewTextHandler(log, nil))
+		e := openEnds(t, p, func(*testing.T) (net.Conn, net.Conn) {
+			outer, inner := net.Pipe()
+			return outer, resetAtEnd{inner}
+		})
+		frame := request(fastcodec.Produce, 7, 1, "me", produceBody(7, 0, "null")...)
+		carry(t, e.client, e.broker, frame, frame)
+		time.Sleep(time.Minute)
+		e.broker.Close()
+		time.Sleep(time.Minute)
+		if n := log.count("records with acks 0 may be lost"); n != 0 {
+			t.Errorf("%d warnings, want none", n)
+		}
+	})
 }
