@@ -271,6 +271,7 @@ func (c *client) reset() {
 
 // repeat sends a frame every 10 ms without reading, at most n times. It returns how many writes succeed.
 func (c *client) repeat(frame []byte, n int) (written int) {
+	time.Sleep(time.Millisecond) // a stop that looks in the instant of a write may find the connection busy, and then takes longer
 	for ; written < n; written++ {
 		time.Sleep(10 * time.Millisecond)
 		if _, err := c.Write(frame); err != nil {
