@@ -43,6 +43,15 @@ func joining(id int32) []byte      { return request(id, 2, new(joingroup.NewRequ
 func syncing(id int32) []byte      { return request(id, 1, new(syncgroup.NewRequestData())) }
 func orders(id, acks int32) []byte { return ordersOf(id, acks, 100) }
 
+// fetchingOf returns a Fetch request with a number of partitions.
+func fetchingOf(id, partitions int32) []byte {
+	req := fetch.NewRequestData()
+	for p := range partitions {
+		req.AddPartition([]byte("orders"), fastcodec.UUID{}, p)
+	}
+	return request(id, 4, &req)
+}
+
 // ordersOf returns a Produce request with size bytes of records.
 func ordersOf(id, acks int32, size int) []byte {
 	req := produce.NewRequestData()
