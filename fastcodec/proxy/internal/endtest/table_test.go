@@ -102,6 +102,7 @@ type world struct {
 	*testing.T
 	subject subject
 	tls     uint16 // the version on both sides, or 0
+	lazyTLS bool   // the program leaves the client's handshake to the subject's first read
 	broker  kafka
 
 	onRequest func() error                    // the program's function, which needs one of withFunctions
@@ -212,7 +213,9 @@ func (w *world) serveEach(serve func(net.Conn) error) string {
 		conn = w.front(conn)
 		if w.tls != 0 {
 			secure := tls.Server(relay.BeneathTLS(conn), w.config)
-			secure.Handshake()
+			if !w.lazyTLS {
+				secure.Handshake()
+			}
 			conn = secure
 		}
 		w.result <- serve(conn)
