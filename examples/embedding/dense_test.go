@@ -39,7 +39,7 @@ func (x dense) frame(acks int16) []byte {
 	return must(fastcodec.AppendRequest(nil, &h, &d))
 }
 
-func TestRaiseAcksEditsDenseRequests(t *testing.T) {
+func TestDurableLinkEditsDenseRequests(t *testing.T) {
 	for name, x := range map[string]dense{
 		"topics":             {version: 9, topics: 300_000},
 		"topics at v3":       {version: 3, topics: 300_000},
@@ -52,7 +52,7 @@ func TestRaiseAcksEditsDenseRequests(t *testing.T) {
 	}
 }
 
-func TestRaiseAcksEndsAtTooManyElements(t *testing.T) {
+func TestDurableLinkEndsAtTooManyElements(t *testing.T) {
 	for _, x := range []dense{{version: 9, topics: 10_000, topicTags: 127}, {version: 9, headerTags: 10_001}} {
 		wantForwarded(t, x.frame(1), nil, fastcodec.ErrIndexLimit)
 	}
@@ -75,7 +75,7 @@ func TestIdleForwardKeepsNoMemoryOfADenseRequest(t *testing.T) {
 	runtime.KeepAlive(want)
 }
 
-func TestRaiseAcksCopiesManyLongNames(t *testing.T) {
+func TestDurableLinkCopiesManyLongNames(t *testing.T) {
 	frame := func(acks int16) []byte {
 		d := produce.RequestData{Acks: acks}
 		for i := range 5000 {

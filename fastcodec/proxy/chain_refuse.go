@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/parse"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/pool"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
@@ -37,7 +38,7 @@ func (r *Request) Refuse(code fastcodec.ErrorCode, message string) {
 	r.refused.ClearNames()
 	r.acted, r.final, r.refusal = true, true, 0
 	code = r.failure(code)
-	if _, epoch, _ := r.fetchSession(); r.Key() == fastcodec.Fetch && epoch > 0 {
+	if _, epoch, _ := parse.FetchSession(r.body(), r.Version()); r.Key() == fastcodec.Fetch && epoch > 0 {
 		r.withoutSession() // the next request names all partitions, which can then carry the code
 		return
 	}
