@@ -37,9 +37,9 @@ type Runner struct {
 
 // Run carries out all steps, and stops the programs that they have started.
 func (r *Runner) Run(ctx context.Context) error {
-	broker, relay, proxy, behindProxy := fmt.Sprint(r.Port()), fmt.Sprint(r.Port()), fmt.Sprint(r.Port()), fmt.Sprint(r.Port())
+	broker, proxy, behindProxy := fmt.Sprint(r.Port()), fmt.Sprint(r.Port()), fmt.Sprint(r.Port())
 	// The mock broker is the only one, so the proxy's range shrinks to one port.
-	r.ports = strings.NewReplacer("9092", broker, "19091", relay, "19092", proxy, "19100", behindProxy, "19191", behindProxy)
+	r.ports = strings.NewReplacer("9092", broker, "19092", proxy, "19100", behindProxy, "19191", behindProxy)
 	page, err := os.ReadFile(filepath.Join(r.Root, "docs", "tutorial.md"))
 	if err != nil {
 		return err
@@ -84,6 +84,9 @@ func matches(shown, got string) bool {
 
 func (r *Runner) do(ctx context.Context, s step) error {
 	if pkg, ok := strings.CutPrefix(s.command, "go run "); ok {
+		if n := len(r.programs); n > 0 && strings.HasPrefix(r.programs[n-1].pkg, "./examples/tutorial/") {
+			r.programs[n-1].stop() // the page's proxies take turns at one port
+		}
 		if err := r.start(ctx, pkg); err != nil {
 			return fmt.Errorf("%s: %w", s.command, err)
 		}
@@ -185,10 +188,15 @@ func (p *program) await(ctx context.Context, more string) error {
 	}
 }
 
+// stop ends the program, unless that has ended already.
+func (p *program) stop() {
+	p.cmd.Process.Kill()
+	p.cmd.Wait()
+}
+
 func (r *Runner) stop() {
 	for _, p := range r.programs {
-		p.cmd.Process.Kill()
-		p.cmd.Wait()
+		p.stop()
 	}
 	r.programs = nil
 }

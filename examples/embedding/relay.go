@@ -11,14 +11,22 @@ import (
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/fastcodec/records"
+	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/fastcodec/relay"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
-// Stamp serves clients at host until ctx ends, and then waits for their Links to stop.
+// WaitForReplicas changes a Produce request's acks from 1 to all.
+func WaitForReplicas(r *relay.Request[struct{}]) error {
+	if req, ok := r.View[produce.Request](); ok && req.Acks() == 1 {
+		r.Edit[produce.Request](func(d *produce.RequestData) { d.Acks = -1 })
+	}
+	return nil
+}
+
+// Relay serves clients at host until ctx ends, and then waits for their Links to stop.
 // brokers has each broker's address by its node id.
-func Stamp(ctx context.Context, host string, brokers map[int32]string, forClients, forBrokers *tls.Config) error {
+func Relay(ctx context.Context, host string, brokers map[int32]string, forClients, forBrokers *tls.Config) error {
 	var edits rewrite.Edits
 	edits.Endpoints.Response = func(e rewrite.Endpoint) ([]byte, int32) {
 		if e.Key == fastcodec.DescribeQuorum || e.NodeID < 0 { // a controller, or no node
@@ -26,13 +34,11 @@ func Stamp(ctx context.Context, host string, brokers map[int32]string, forClient
 		}
 		return []byte(host), 19092 + e.NodeID
 	}
-	edits.Records.Request = func(rewrite.Topic) func(records.Record, *records.Edit) {
-		return func(_ records.Record, e *records.Edit) { e.AddHeader([]byte("via"), []byte("relay")) }
-	}
-	rewriter, err := rewrite.Compile(edits) // all connections share it
+	addresses, err := rewrite.Compile(edits) // all connections share it
 	if err != nil {
 		return err
 	}
+	var names fastcodec.TopicNames // and this
 
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -40,7 +46,7 @@ func Stamp(ctx context.Context, host string, brokers map[int32]string, forClient
 	defer stop()
 	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: 10 * time.Second}, Config: forBrokers}
 	serve := func(conn net.Conn, broker string) {
-		link := relay.Link[struct{}]{Rewriter: rewriter}
+		link := relay.Link[struct{}]{Rewriter: addresses, Names: &names, OnRequest: WaitForReplicas}
 		defer context.AfterFunc(ctx, func() {
 			limit, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 			defer cancel()

@@ -29,7 +29,7 @@ func (s textSignal) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-func TestStampOutlastsALackOfFileDescriptors(t *testing.T) {
+func TestRelayOutlastsALackOfFileDescriptors(t *testing.T) {
 	config, port := brokertest.TLS(t), brokertest.ReservePort(t)
 	id, address := int32(port-19092), fmt.Sprint("127.0.0.1:", port)
 	broker := must(net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}))
@@ -39,9 +39,9 @@ func TestStampOutlastsALackOfFileDescriptors(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	ended := make(chan error, 1)
-	go func() { ended <- Stamp(ctx, "127.0.0.1", map[int32]string{id: broker.Addr().String()}, config, config) }()
+	go func() { ended <- Relay(ctx, "127.0.0.1", map[int32]string{id: broker.Addr().String()}, config, config) }()
 	first, err := net.Dial("tcp", address)
-	for err != nil && time.Now().Before(end) { // until Stamp listens
+	for err != nil && time.Now().Before(end) { // until Relay listens
 		time.Sleep(10 * time.Millisecond)
 		first, err = net.Dial("tcp", address)
 	}
@@ -62,7 +62,7 @@ func TestStampOutlastsALackOfFileDescriptors(t *testing.T) {
 	select {
 	case <-lack.seen:
 	case err := <-ended:
-		t.Fatal("Stamp has returned:", err)
+		t.Fatal("Relay has returned:", err)
 	case <-time.After(time.Until(end)):
 		t.Fatal("nothing is logged")
 	}

@@ -16,8 +16,8 @@ import (
 	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
 )
 
-// serveStamped is a broker that lists the given nodes, and reports the headers of each record that it gets.
-func serveStamped(conn net.Conn, self int32, nodes []int32, stored chan<- string) {
+// serveAcks is a broker that lists the given nodes, and reports the acks of each Produce request.
+func serveAcks(conn net.Conn, self int32, nodes []int32, stored chan<- string) {
 	brokertest.Serve(conn, func(r brokertest.Request) (fastcodec.Appender, error) {
 		if r.Key() == fastcodec.Metadata {
 			resp := metadata.NewResponseData()
@@ -28,13 +28,7 @@ func serveStamped(conn net.Conn, self int32, nodes []int32, stored chan<- string
 		}
 		var req produce.Request
 		check(req.Parse(r.Body, r.Version()))
-		for p := range req.Partitions() {
-			var reader records.Reader
-			reader.Open(p.Records())
-			for reader.Next() {
-				stored <- fmt.Sprintf("%d %s", self, reader.Record().Headers().AppendTo(nil))
-			}
-		}
+		stored <- fmt.Sprint(self, " ", req.Acks())
 		return new(produce.ResponseData), nil
 	})
 }
@@ -43,7 +37,7 @@ func serveStamped(conn net.Conn, self int32, nodes []int32, stored chan<- string
 func askOverTLS(address string, config *tls.Config, req fastcodec.Appender) []byte {
 	const version = 9
 	conn, err := tls.Dial("tcp", address, config)
-	for end := time.Now().Add(time.Minute); err != nil && time.Now().Before(end); { // until Stamp listens
+	for end := time.Now().Add(time.Minute); err != nil && time.Now().Before(end); { // until Relay listens
 		time.Sleep(10 * time.Millisecond)
 		conn, err = tls.Dial("tcp", address, config)
 	}
@@ -56,7 +50,7 @@ func askOverTLS(address string, config *tls.Config, req fastcodec.Appender) []by
 	return body
 }
 
-func TestStampAddsItsHeaderBeforeThreeBrokersWithTLS(t *testing.T) {
+func TestRelayRaisesAcksBeforeThreeBrokersWithTLS(t *testing.T) {
 	config, stored := brokertest.TLS(t), make(chan string, 1)
 	var nodes []int32
 	for range 3 { // ids whose ports are free
@@ -64,12 +58,12 @@ func TestStampAddsItsHeaderBeforeThreeBrokersWithTLS(t *testing.T) {
 	}
 	brokers := map[int32]string{}
 	for _, id := range nodes {
-		brokers[id] = brokertest.Listen(t, func(conn net.Conn) { serveStamped(tls.Server(conn, config), id, nodes, stored) })
+		brokers[id] = brokertest.Listen(t, func(conn net.Conn) { serveAcks(tls.Server(conn, config), id, nodes, stored) })
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	ended := make(chan error, 1)
-	go func() { ended <- Stamp(ctx, "127.0.0.1", brokers, config, config) }()
+	go func() { ended <- Relay(ctx, "127.0.0.1", brokers, config, config) }()
 
 	var builder records.Builder
 	builder.Begin(records.NewBatchHeader())
@@ -83,17 +77,17 @@ func TestStampAddsItsHeaderBeforeThreeBrokersWithTLS(t *testing.T) {
 	for i, id := range nodes {
 		broker := cluster.Brokers().At(i)
 		askOverTLS(fmt.Sprintf("%s:%d", broker.Host(), broker.Port()), config, &req)
-		if got, want := <-stored, fmt.Sprint(id, " [{via relay}]"); got != want {
+		if got, want := <-stored, fmt.Sprint(id, " -1"); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 	cancel()
 	if err := <-ended; !errors.Is(err, context.Canceled) {
-		t.Errorf("Stamp returns %v, want context.Canceled", err)
+		t.Errorf("Relay returns %v, want context.Canceled", err)
 	}
 }
 
-func TestStampReturnsOnlyAfterItsClientHasTheLastResponse(t *testing.T) {
+func TestRelayReturnsOnlyAfterItsClientHasTheLastResponse(t *testing.T) {
 	config, port := brokertest.TLS(t), brokertest.ReservePort(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -102,12 +96,12 @@ func TestStampReturnsOnlyAfterItsClientHasTheLastResponse(t *testing.T) {
 		cancel()
 		time.Sleep(50 * time.Millisecond)
 		if len(ended) > 0 {
-			t.Error("Stamp has returned with a request in flight")
+			t.Error("Relay has returned with a request in flight")
 		}
 		return new(metadata.ResponseData)
 	}}
 	brokers := map[int32]string{int32(port - 19092): brokertest.Listen(t, broker.Serve)}
-	go func() { ended <- Stamp(ctx, "127.0.0.1", brokers, config, config) }()
+	go func() { ended <- Relay(ctx, "127.0.0.1", brokers, config, config) }()
 	askOverTLS(fmt.Sprint("127.0.0.1:", port), config, new(metadata.RequestData))
 	<-ended
 }
