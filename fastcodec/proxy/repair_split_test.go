@@ -236,6 +236,27 @@ func replacingProduce(f func(*produce.RequestData)) *Handler {
 	})
 }
 
+func TestBatchEnlargedByEditIsSplit(t *testing.T) {
+	sent, enlarged := numberedBatch(t, records.None, 100, 1000), numberedBatch(t, records.None, 100, 3000)
+	h := handle(fastcodec.Produce, func(r *Request) {
+		r.Edit[produce.Request](func(d *produce.RequestData) { d.Topics[0].Partitions[0].Records = enlarged })
+	})
+	count := 0
+	for _, q := range sendWithoutAcks(t, Options{Handler: h}, 12, ownTopic, sent) {
+		var view produce.Request
+		q.check(view.Parse(q.body, q.version))
+		for p := range view.Partitions() {
+			if len(p.Records()) > len(sent) {
+				t.Errorf("the producer sent %d bytes, and a piece has %d", len(sent), len(p.Records()))
+			}
+			count += len(recordsOf(t, p.Records(), q.version))
+		}
+	}
+	if count != 100 {
+		t.Errorf("the broker got %d records", count)
+	}
+}
+
 // Another topic in the request may have a higher limit.
 func TestMovedBatchIsSplitToTheSizeSentToItsTopic(t *testing.T) {
 	pad := handle(fastcodec.Produce, func(r *Request) { r.EditRecords(paddingWith(1000)) })
