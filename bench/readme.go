@@ -49,6 +49,22 @@ func (x readmeRow) in(r *results) (row, error) {
 	return r.rows[i], nil
 }
 
+// readmeHeadline returns the range of the README's reading rows in r, as its first lines give it.
+func readmeHeadline(r *results) (string, error) {
+	var ratios []float64
+	for _, x := range readmeRows {
+		if x.work != "Read" {
+			continue
+		}
+		figures, err := x.in(r)
+		if err != nil {
+			return "", err
+		}
+		ratios = append(ratios, figures.ratio.Center)
+	}
+	return twoDigits(slices.Min(ratios)) + " to " + twoDigits(slices.Max(ratios)) + " times", nil
+}
+
 // printReadme writes the ratios of the README's rows, each beside the published one.
 func printReadme(w io.Writer, now, published *results) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)

@@ -12,7 +12,6 @@ import (
 func TestReadmeHasThePublishedFigures(t *testing.T) {
 	published := parsed(t, readText("../"+resultsFile))
 	want := "| job (0 allocations) | time | speedup | compared with |\n|---|--:|--:|---|\n"
-	var opening []string
 	for _, x := range readmeRows {
 		figures, err := x.in(published)
 		if err != nil {
@@ -24,17 +23,29 @@ func TestReadmeHasThePublishedFigures(t *testing.T) {
 			speedup += "×"
 		}
 		want += fmt.Sprintf("| %s | %s | %s | %s |\n", x.job, time, speedup, x.peer)
-		if x.work == "Read" && x.input == "Metadata" {
-			opening = append(opening, twoDigits(figures.ratio.Center)+" times")
-		}
 	}
 	readme := readText("../README.md")
 	if !strings.Contains(readme, "\n\n"+want+"\n") {
 		t.Errorf("the README's table should be\n%s", want)
 	}
+	headline, err := readmeHeadline(published)
+	if err != nil {
+		t.Fatal(err)
+	}
 	first, _, _ := strings.Cut(readme, "[Reference]")
-	if got := regexp.MustCompile(`[\d.]+ times`).FindAllString(first, -1); !slices.Equal(got, opening) {
-		t.Errorf("the README opens with %q, want %q", got, opening)
+	if got := regexp.MustCompile(`([\d.]+ to )?[\d.]+ times`).FindAllString(first, -1); !slices.Equal(got, []string{headline}) {
+		t.Errorf("the README opens with %q, want only %q", got, headline)
+	}
+}
+
+func TestReadmeHeadlineIsTheRangeOfItsReadingRows(t *testing.T) {
+	text := varying("Read/input=DescribeQuorum", "reused_kmsg", 6) + varying("Read/input=Metadata", "reused_kmsg", 2.5)
+	text += varying("Write/input=Metadata", "reused_kmsg", 9)
+	if got, err := readmeHeadline(parsed(t, text)); got != "2.5 to 6.0 times" || err != nil {
+		t.Errorf("got %q, %v", got, err)
+	}
+	if _, err := readmeHeadline(parsed(t, "")); err == nil {
+		t.Error("no error for a missing row")
 	}
 }
 
