@@ -4,6 +4,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -29,6 +30,7 @@ type load struct {
 	partitions  int // in Fetch and Metadata
 	perTopic    int // a topic has from one to this many of them
 	topicPrefix string
+	timeout     int32 // of a Produce request in ms, unless it is 0
 }
 
 // A burst has the requests that a connection sends before it waits for their responses.
@@ -93,7 +95,7 @@ func (l load) eachPartition(r *rand.Rand, f func(topic []byte, partition int32))
 // produceRequest returns a request of about size bytes, with batches for one or two partitions.
 func (l load) produceRequest(r *rand.Rand, size int) fastcodec.Appender {
 	const requestOverhead, batchOverhead, recordOverhead = 50, 70, 10
-	d := produce.RequestData{Acks: -1, TimeoutMs: 30000}
+	d := produce.RequestData{Acks: -1, TimeoutMs: cmp.Or(l.timeout, 30000)}
 	topic := l.topic(r.IntN(1000))
 	value := bytes.Repeat([]byte{byte(r.Uint32())}, 500)
 	partitions := r.Perm(logPartitions)[:1+r.IntN(2)]

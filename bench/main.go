@@ -158,7 +158,7 @@ func (r *results) print(w io.Writer, slowest int) {
 	if len(rows) < len(r.rows) {
 		fmt.Fprintf(t, "%s\n\n", r.brokerTables())
 	}
-	for _, text := range []string{r.rootTable(), r.coresTable(), r.serverTable(), r.heapTable(), r.relayTable(), r.policiesTable()} {
+	for _, text := range []string{r.rootTable(), r.coresTable(), r.serverTable(), r.heapTable(), r.relayTable(), r.handlerTable(), r.policiesTable()} {
 		if text != noRows {
 			fmt.Fprintf(t, "%s\n\n", text)
 		}

@@ -72,7 +72,7 @@ func (r *results) markdown() []byte {
 			newValues.set(x.input, allocationsColumn, x.bothAllocations())
 		case x.work == "Languages":
 			languages.set(x.input, x.peer, marked(x.ratio))
-		case x.work == "Answer", x.work == "Request", x.work == "View", x.work == "Broker", x.work == "Batches", x.work == "Server", x.work == "Heap", x.work == "Relay", x.isCompressedRecords():
+		case x.work == "Answer", x.work == "Request", x.work == "View", x.work == "Broker", x.work == "Batches", x.work == "Server", x.work == "Heap", x.work == "Relay", x.work == "Handler", x.isCompressedRecords():
 		case x.work == "Rewrite":
 			rewrites.add(x.input, "plain kmsg", x)
 		case x.work == "Reader":
@@ -94,6 +94,7 @@ func (r *results) markdown() []byte {
 	parts["views"] = r.waysTable("View")
 	parts["batches"] = r.batchTable()
 	parts["servers"], parts["heaps"], parts["relays"] = r.serverTable(), r.heapTable(), r.relayTable()
+	parts["handlers"] = r.handlerTable()
 	parts["root"] = r.rootTable()
 	parts["cores"] = r.coresTable()
 	parts["policies"] = r.policiesTable()
@@ -163,6 +164,10 @@ func (r *results) heapTable() string {
 
 func (r *results) relayTable() string {
 	return processTable(r.of("Relay"), allocationsOf).text("CPU per request (allocations, if any)")
+}
+
+func (r *results) handlerTable() string {
+	return processTable(r.of("Handler"), allocationsOf).text("CPU per request (allocations, if any)")
 }
 
 // brokerTables returns a table for each proxy that kafkawire's is compared with. Each input

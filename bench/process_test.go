@@ -28,10 +28,11 @@ type setup struct {
 	Codec             string
 	Heap, MemoryLimit int // bytes of live heap, and GOMEMLIMIT; 0 for neither
 
-	Upstream string // the address of a broker, which makes the process a relay
-	Prefix   string // of topics
-	NoSplice bool   // the relay with kmsg reads each frame whole
-	BothTLS  bool   // the broker has TLS too, and kafkawire's relay is a proxy.Server
+	Upstream string   // the address of a broker, which makes the process a relay
+	Prefix   string   // of topics
+	Job      relayJob // for each Produce request
+	NoSplice bool     // the relay with kmsg reads each frame whole
+	BothTLS  bool     // the broker has TLS too, and kafkawire's relay is a proxy.Server
 
 	Link      bool // kafkawire's relay is a relay.Link
 	Unwrapped bool // kafkawire's relay doesn't call proxy.BeneathTLS
@@ -88,6 +89,7 @@ type status struct {
 	Allocations, Allocated uint64 // objects and bytes since the start
 	Live                   uint64 // bytes of heap and stacks
 	Collections            uint32
+	Viewed                 uint64 // the sum of what a relay has read for viewJob
 }
 
 // The commands on a process's standard input. It answers each with a status.
@@ -116,7 +118,7 @@ func runProcess(s setup) {
 			runtime.GC() // a sync.Pool keeps its items for one collection
 		}
 		runtime.ReadMemStats(&m)
-		now := status{port, tlsPort, cpuTime(), m.Mallocs, m.TotalAlloc, m.HeapAlloc + m.StackInuse, m.NumGC}
+		now := status{port, tlsPort, cpuTime(), m.Mallocs, m.TotalAlloc, m.HeapAlloc + m.StackInuse, m.NumGC, viewed.Load()}
 		must(binary.Write(os.Stdout, binary.BigEndian, now))
 	}
 }

@@ -19,6 +19,7 @@ import (
 type relayRow struct {
 	load
 	prefix   string
+	job      relayJob
 	noSplice bool
 	bothTLS  bool // the broker has TLS too, and kafkawire is a proxy.Server
 
@@ -70,20 +71,25 @@ func (l load) named(name string) load {
 // process is their client and their broker.
 func BenchmarkRelay(b *testing.B) {
 	for _, row := range relayRows {
-		b.Run("input="+row.name, func(b *testing.B) {
-			atClient, atBroker := row.conversations()
-			for _, codec := range []string{kafkawire, "tuned kmsg", "io.Copy"} {
-				b.Run("codec="+codec, func(b *testing.B) {
-					atBroker := atBroker
-					if codec == "io.Copy" {
-						atBroker = atClient
-					}
-					p := startRelay(b, codec, row, atClient, atBroker)
-					timeProcess(b, newClient(p, busyConnections, row.tls, atClient.bursts), 8)
-				})
-			}
-		})
+		timeRelays(b, row, kafkawire, "tuned kmsg", "io.Copy")
 	}
+}
+
+// timeRelays measures one row with the relay of each codec.
+func timeRelays(b *testing.B, row relayRow, codecs ...string) {
+	b.Run("input="+row.name, func(b *testing.B) {
+		atClient, atBroker := row.conversations()
+		for _, codec := range codecs {
+			b.Run("codec="+codec, func(b *testing.B) {
+				atBroker := atBroker
+				if codec == "io.Copy" {
+					atBroker = atClient
+				}
+				p := startRelay(b, codec, row, atClient, atBroker)
+				timeProcess(b, newClient(p, busyConnections, row.tls, atClient.bursts), 8)
+			})
+		}
+	})
 }
 
 // A conversation has the requests of a load and their responses, as on one side of a relay.
@@ -94,9 +100,12 @@ type conversation struct {
 
 // conversations builds both sides of a relay, each with its own names and addresses.
 func (row relayRow) conversations() (atClient, atBroker conversation) {
-	prefixed := row.load
-	prefixed.topicPrefix = row.prefix
-	return row.conversation(relayHost, relayPort), prefixed.conversation("kafka.internal.example", 9092)
+	edited := row.load
+	edited.topicPrefix = row.prefix
+	if row.job == editJob {
+		edited.timeout = editedTimeout
+	}
+	return row.conversation(relayHost, relayPort), edited.conversation("kafka.internal.example", 9092)
 }
 
 // conversation returns the load with its responses. Broker n has the address host:port+n.
@@ -156,11 +165,12 @@ func startRelay(t testing.TB, codec string, row relayRow, atClient, atBroker con
 // startRelayAlone starts a relay, and returns the broker that it dials.
 func startRelayAlone(t testing.TB, codec string, row relayRow) (*process, *relayBroker) {
 	broker := startRelayBroker(t, row.bothTLS)
-	s := setup{Codec: codec, Upstream: broker.address.String(), Prefix: row.prefix, NoSplice: row.noSplice, BothTLS: row.bothTLS, Link: row.link, Unwrapped: row.unwrapped}
+	s := setup{Codec: codec, Upstream: broker.address.String(), Prefix: row.prefix, Job: row.job, NoSplice: row.noSplice, BothTLS: row.bothTLS, Link: row.link, Unwrapped: row.unwrapped}
 	return startProcess(t, s), broker
 }
 
-// checkRelay returns an error unless the broker and the client get the bytes of their conversations.
+// checkRelay returns an error unless the broker and the client get the bytes of their conversations,
+// and a relay with viewJob has read all their partitions.
 func checkRelay(p *process, broker *relayBroker, secure bool, atClient, atBroker conversation) error {
 	const bursts = 8
 	l := &newClient(p, 1, secure, nil).links[0]
@@ -182,6 +192,11 @@ func checkRelay(p *process, broker *relayBroker, secure bool, atClient, atBroker
 	for _, b := range atClient.bursts[:bursts] {
 		l.write(b)
 		wrong = errors.Join(wrong, expect(l.in, b.ids, "the client", atClient.responsesTo(b)))
+	}
+	if p.Job == viewJob {
+		if got, want := p.ask(reportNow).Viewed, sumBursts(atClient.bursts[:bursts]); got != want {
+			wrong = errors.Join(wrong, fmt.Errorf("the relay has read partitions with the sum %d, want %d", got, want))
+		}
 	}
 	return errors.Join(wrong, <-brokerErr)
 }

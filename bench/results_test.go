@@ -269,6 +269,16 @@ func TestHeapsAndRelaysHaveTablesOfTheirOwn(t *testing.T) {
 	}
 }
 
+func TestHandlersHaveATableWithEveryRow(t *testing.T) {
+	page := string(parsed(t, rounds("Handler/input=a", 2)+rounds("Handler/input=b", 0.5)+rounds("Handler/input=c", 0.25)).markdown())
+	_, section, _ := strings.Cut(page, "### Reading and changing requests")
+	for _, want := range []string{"| a | 10.0 ns/record | 2.0 ", "| b | 10.0 ns/record | *0.50* ", "| c | 10.0 ns/record | *0.25* "} {
+		if !strings.Contains(section, want) || strings.Contains(page, "Handler: a") {
+			t.Errorf("want only %q in\n%s", want, section)
+		}
+	}
+}
+
 func TestServersShowTheLatencyOfTunedKmsgInTheLastColumn(t *testing.T) {
 	const text = `BenchmarkServer/input=a/codec=kafkawire 1 5 ns/request 1.5 p99-ms
 BenchmarkServer/input=a/codec=tuned_kmsg 1 10 ns/request 2.5 p99-ms
