@@ -11,6 +11,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/examples/embedding"
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/fastcodec/relay"
 )
 
@@ -28,7 +29,7 @@ var forwardJobs = []struct {
 	{"1 MB edited in place", fetchStream, throttleInPlace, throttleByKmsg},
 }
 
-// BenchmarkForward reads frames from memory, passes them through the manual's code, and discards them.
+// BenchmarkForward reads frames from memory, passes them through a Link, and discards them.
 // The other side reads into one buffer. It parses with reused kmsg, and encodes only what it changes.
 func BenchmarkForward(b *testing.B) {
 	for _, job := range forwardJobs {
@@ -124,7 +125,13 @@ func fetchStream() []byte {
 
 // raiseAcks passes each request through a Link, and then a response to it.
 func raiseAcks(to io.Writer, from io.Reader) error {
-	link := relay.Link[struct{}]{OnRequest: embedding.RaiseAcks}
+	link := relay.Link[struct{}]{Names: new(fastcodec.TopicNames)}
+	link.OnRequest = func(r *viewedRequest) error {
+		if req, ok := r.View[produce.Request](); ok && req.Acks() == 1 {
+			return editProduce(r)
+		}
+		return nil
+	}
 	response := fastcodec.AppendVersionReply(nil, 0, 0, 0) // the Link reads only its correlation id
 	return forwardFrames(to, from, func(frame []byte) ([]byte, error) {
 		defer link.FromBroker(response)
