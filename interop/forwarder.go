@@ -29,11 +29,10 @@ type forwarder struct {
 	running *process
 }
 
-// newForwarder returns a forwarder to the broker with the id node, which listens at the port base+node.
+// newForwarder returns a forwarder to the broker with the id node, at the address broker. It listens at the port base+node.
 // version is that of TLS towards clients, or 0.
-func (x *interop) newForwarder(w way, version uint16, base, node int) *forwarder {
+func (x *interop) newForwarder(w way, version uint16, base, node int, broker string) *forwarder {
 	f := &forwarder{address: fmt.Sprintf("%s:%d", clientHost, base+node)}
-	broker := x.cluster.addresses(brokerPort)[node-1]
 	if w == byCommand {
 		f.command = []string{filepath.Join(x.dir, "kafkawire"), "proxy", "-listen", f.address, "-bootstrap", broker,
 			"-ports", fmt.Sprintf("%d-%d", base+node+1, base+9)}

@@ -1,7 +1,8 @@
 // The part "names": a relay before each broker counts by topic, and is restarted while its clients stay.
 //
 // Clients keep the ids of topics when they reconnect, and send Metadata to only one broker. So most
-// relays get ids whose names they have never seen. The consumers are those of the part "recovery".
+// relays get ids whose names they have never seen. The consumers are those of the part "recovery",
+// and those in unlisted.go. No relay may need a list of all topics for their names.
 
 package main
 
@@ -15,6 +16,9 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 const (
@@ -25,9 +29,14 @@ const (
 // namesTopics has the topic that each client produces to. Each client's consumers read both.
 var namesTopics = map[string]string{"java": "names-open", "franz": "names-secret"}
 
+// allNamesTopics returns the topics of all clients.
+func allNamesTopics() []string {
+	return append(slices.Collect(maps.Values(namesTopics)), pausedTopic, offsetsTopic)
+}
+
 // A countKey says what a relay has counted. sidecar/count.go describes the kinds.
 type countKey struct {
-	client string // java or franz
+	client string // java, franz, pausedClient or offsetsClient
 	kind   string
 	topic  string
 	byID   bool
@@ -47,13 +56,22 @@ func (x *interop) names() error {
 	}
 	defer direct.Close()
 	// Each broker leads one partition of each topic.
-	if err := createTopics(x.ctx, direct, nodes, 1, slices.Collect(maps.Values(namesTopics))...); err != nil {
+	if err := createTopics(x.ctx, direct, nodes, 1, allNamesTopics()...); err != nil {
+		return err
+	}
+	if err := commitOffset(x.ctx, direct); err != nil {
 		return err
 	}
 	logOf := func(run, n int) string { return filepath.Join(x.dir, fmt.Sprintf("names-run%d-node%d.log", run, n+1)) }
 	relays := make([]*forwarder, nodes)
-	for n := range relays {
-		relays[n] = x.newForwarder(byLink, 0, namesPort, n+1)
+	var lookups lookupCounter
+	for n, broker := range x.cluster.addresses(brokerPort) {
+		counted, err := lookups.listen(broker)
+		if err != nil {
+			return err
+		}
+		defer counted.Close()
+		relays[n] = x.newForwarder(byLink, 0, namesPort, n+1, counted.Addr().String())
 		defer relays[n].kill()
 		if err := relays[n].start(logOf(1, n)); err != nil {
 			return err
@@ -67,9 +85,29 @@ func (x *interop) names() error {
 		return errors.Join(err, stopClients())
 	}
 	defer stopClients()
+	relayed, err := kadm.NewOptClient(kgo.SeedBrokers(relays[0].address), kgo.ClientID(offsetsClient))
+	if err != nil {
+		return err
+	}
+	defer relayed.Close()
+	var paused *pausedConsumer
+	if slices.Contains(clients, "java") {
+		if paused, err = x.startPausedConsumer(relays[0].address); err != nil {
+			return err
+		}
+		defer paused.stop()
+	}
 
 	total := map[countKey]int{}
 	for run := 1; run <= namesRuns; run++ {
+		if paused != nil {
+			if err := paused.readOnce(x.ctx); err != nil {
+				return fmt.Errorf("run %d: %w", run, err)
+			}
+		}
+		if err := fetchOffsets(x.ctx, relayed); err != nil {
+			return fmt.Errorf("run %d: %w", run, err)
+		}
 		if err := awaitCounts(x.ctx, relays, clients); err != nil {
 			return fmt.Errorf("run %d: %w", run, err)
 		}
@@ -91,9 +129,12 @@ func (x *interop) names() error {
 			if err := r.start(logOf(run+1, n)); err != nil {
 				return err
 			}
+			if err := listens(x.ctx, r.address); err != nil { // a Fetch that fails would end the paused consumer's session
+				return err
+			}
 		}
 	}
-	return judgeCounts(total)
+	return errors.Join(judgeCounts(total), lookups.judge(paused != nil))
 }
 
 // startNamesClients starts each client's producer, and its consumers in a classic, a consumer and a share group.
@@ -178,17 +219,20 @@ func addCounts(counts map[countKey]int, log string) error {
 		if _, err := fmt.Sscanf(line, "count %s %s %s %t %d", &clientID, &k.kind, &k.topic, &k.byID, &n); err != nil {
 			return fmt.Errorf("%s: %q: %w", log, line, err)
 		}
-		if clientID == "kgo" {
+		switch clientID {
+		case "kgo":
 			k.client = "franz"
+		case pausedClient, offsetsClient:
+			k.client = clientID
 		}
 		counts[k] += n
 	}
 	return nil
 }
 
-// judgeCounts prints the counts, and returns an error if any has no topic's name.
+// judgeCounts prints the counts, and returns an error if any has no topic's name, or if kadm's offsets weren't counted.
 func judgeCounts(counts map[countKey]int) error {
-	topics := slices.Collect(maps.Values(namesTopics))
+	topics := allNamesTopics()
 	type sum struct{ all, byID, nameless int }
 	sums := map[string]sum{}
 	var err error
@@ -205,10 +249,13 @@ func judgeCounts(counts map[countKey]int) error {
 		}
 		sums[row] = s
 	}
+	if n := sums[offsetsClient+" offset-fetched"].all; n < namesRuns {
+		err = errors.Join(err, fmt.Errorf("the relays have counted %d offsets for kadm, want %d", n, namesRuns))
+	}
 	fmt.Printf("names: %d relays, each restarted %d times\n", nodes, namesRuns-1)
 	for _, row := range slices.Sorted(maps.Keys(sums)) {
 		s := sums[row]
-		fmt.Printf("  %-19s %6d, sent with an id %6d, counted under an id %d\n", row, s.all, s.byID, s.nameless)
+		fmt.Printf("  %-20s %6d, sent with an id %6d, counted under an id %d\n", row, s.all, s.byID, s.nameless)
 	}
 	return err
 }

@@ -98,7 +98,7 @@ func (r *restartRun) run(x *interop) error {
 		return err
 	}
 	defer direct.Close()
-	program := x.newForwarder(r.way, r.tls, r.base, 1)
+	program := x.newForwarder(r.way, r.tls, r.base, 1, x.cluster.addresses(brokerPort)[0])
 	for _, client := range []string{"kcat", "franz", "java"} {
 		if client != "kcat" && !slices.Contains(x.clients, client) {
 			continue
