@@ -10,7 +10,7 @@ import "github.com/kafkawire/kafkawire/fastcodec/internal/rewriting"
 // After an error, nothing is forwarded. A Link can call one method while the other runs.
 //
 // The type of ctx is *rewrite.Context. The Link keeps it from a request to its response, and has set its Key and Version.
-// It serves only one *rewrite.Rewriter, so combine the edits of two with the method With, and not in a wrapper.
+// It serves only one *rewrite.Rewriter, so don't call two from one wrapper: put their edits into one rewrite.Edits.
 type Rewriter interface {
 	Request(dst, frame []byte, ctx *rewriting.Context) (out []byte, changed bool, err error)
 	Response(dst, frame []byte, ctx *rewriting.Context) (out []byte, changed bool, err error)
