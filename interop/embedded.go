@@ -43,7 +43,7 @@ func (x *interop) embedded() error {
 	}
 	defer direct.Close()
 	if err := x.exampleRelay(direct); err != nil {
-		return fmt.Errorf("examples/relay: %w", err)
+		return fmt.Errorf("examples/serveconn: %w", err)
 	}
 	if err := x.eventLoop(direct); err != nil {
 		return fmt.Errorf("event loop: %w", err)
@@ -51,9 +51,9 @@ func (x *interop) embedded() error {
 	return nil
 }
 
-// exampleRelay runs examples/relay twice, with the same clients.
+// exampleRelay runs examples/serveconn twice, with the same clients.
 func (x *interop) exampleRelay(direct *kadm.Client) error {
-	if err := x.build(filepath.Dir(x.here), "relay", "./examples/relay"); err != nil {
+	if err := x.build(filepath.Dir(x.here), "relay", "./examples/serveconn"); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(x.ctx, 5*time.Minute)
@@ -78,7 +78,7 @@ func (x *interop) exampleRelay(direct *kadm.Client) error {
 			return fmt.Errorf("run %d: %w\nend of its log:\n%s", n+1, err, tail(logFile, 2000))
 		}
 	}
-	fmt.Printf("embedded: through examples/relay, only the denied topic failed for %v, also after a restart\n", slices.Sorted(maps.Keys(run.clients)))
+	fmt.Printf("embedded: through examples/serveconn, only the denied topic failed for %v, also after a restart\n", slices.Sorted(maps.Keys(run.clients)))
 	return nil
 }
 

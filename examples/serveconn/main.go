@@ -1,4 +1,4 @@
-// Command relay is a proxy that passes single connections to ServeConn, for brokers without TLS or a login.
+// Command serveconn is a proxy that passes single connections to ServeConn, for brokers without TLS or a login.
 // It gives names the prefix "shop.", and denies the topic "ledger", dead letters and all rights on the cluster.
 // At SIGTERM or Ctrl-C, it stops gracefully.
 //
@@ -19,9 +19,9 @@
 // # What only a Server does
 //
 //   - It needs no Kafka account, since it learns the brokers from clients that have logged in.
-//   - It remembers a bootstrap address that is silent. The relay waits for that address at each new client.
-//   - It looks up a broker that has moved, and disconnects clients that are at the wrong broker. The
-//     relay waits until a client's response has the new address. It then disconnects all clients of
+//   - It remembers a bootstrap address that is silent. This program waits for that address at each new client.
+//   - It looks up a broker that has moved, and disconnects clients that are at the wrong broker. This
+//     program waits until a client's response has the new address. It then disconnects all clients of
 //     that broker, even if the old address still works.
 //   - It detects a broker's address that leads back to the proxy.
 //   - It limits the number of clients.
@@ -177,7 +177,7 @@ func run(ctx context.Context, first int, bootstrap string, o proxy.Options) (err
 	return p.Shutdown(limit)
 }
 
-// findBrokers sends Metadata through the relay. That opens the ports to which the clients of an earlier run reconnect.
+// findBrokers sends Metadata through the proxy. That opens the ports to which the clients of an earlier run reconnect.
 func findBrokers(ctx context.Context, port int) error {
 	c, err := client.Dial(ctx, net.JoinHostPort(host, strconv.Itoa(port)), client.Options{})
 	if err != nil {
