@@ -99,7 +99,7 @@ func TestCheckingDeadLettersAllocatesNothing(t *testing.T) {
 	if raceEnabled || life.Debug {
 		t.Skip("the race detector drops from pools at random")
 	}
-	r := compiledAlone(t, Edits{Topics: Prefix("shop."), Records: masking("payroll")})
+	r := compiledByName(t, Edits{Topics: Prefix("shop."), Records: masking("payroll")})
 	frame := fetchedCopies(t, "shop.dlq.jobs", []byte("v"), "shop.news", "shop.orders")
 	var out []byte
 	var err error

@@ -15,7 +15,7 @@ func TestTenantPrefixesTopicsGroupsAndTransactions(t *testing.T) {
 	}
 	const in = `{"transactionalId":"x","groupId":"g","producerId":1,"producerEpoch":0,"topics":[{"name":"t","partitions":[]}]}`
 	want := strings.NewReplacer(`"x"`, `"Shop-7.x"`, `"g"`, `"Shop-7.g"`, `"t"`, `"Shop-7.t"`).Replace(in)
-	if got, err := exchange(t, compiledAlone(t, edits), fastcodec.TxnOffsetCommit, 0, false, &Context{}, in); err != nil || got != want {
+	if got, err := exchange(t, compiledByName(t, edits), fastcodec.TxnOffsetCommit, 0, false, &Context{}, in); err != nil || got != want {
 		t.Errorf("got %s, %v, want %s", got, err, want)
 	}
 }
@@ -27,14 +27,14 @@ func TestTenantRefusesNamesThatCollideOrMakeTopicsIllegal(t *testing.T) {
 			t.Errorf("%q: got the error %v, want %s", name, err, want)
 		}
 		// A program that ignores the error must not give the client all names.
-		if got := listed(t, compiledAlone(t, edits), "a", name+".a"); len(got) > 0 {
+		if got := listed(t, compiledByName(t, edits), "a", name+".a"); len(got) > 0 {
 			t.Errorf("%q: the edits show %q", name, got)
 		}
 	}
 }
 
 func TestEmptyPrefixHidesAllNames(t *testing.T) {
-	r := compiledAlone(t, Edits{Topics: Prefix("")})
+	r := compiledByName(t, Edits{Topics: Prefix("")})
 	if got := listed(t, r, "shop.orders", "orders"); len(got) > 0 {
 		t.Errorf("the client sees %q", got)
 	}

@@ -126,7 +126,7 @@ func TestEnlargedBatchWithoutAcksIsSplitToTheSizeSent(t *testing.T) {
 		batches = append(batches, l.batch(t))
 	}
 	for _, acks := range []int16{0, 1} {
-		out, _, err := compiledAlone(t, padding()).Request([]byte("before"), producing(t, acks, batches...), nil)
+		out, _, err := compiledByName(t, padding()).Request([]byte("before"), producing(t, acks, batches...), nil)
 		out, kept := bytes.CutPrefix(out, []byte("before"))
 		if err != nil || !kept {
 			t.Fatal(err, kept)
@@ -159,7 +159,7 @@ func TestSplittingAllocatesNothing(t *testing.T) {
 	if raceEnabled || life.Debug {
 		t.Skip("the race detector drops from pools at random")
 	}
-	r, frame := compiledAlone(t, padding()), producing(t, 0, load{count: 4000, random: 50}.batch(t))
+	r, frame := compiledByName(t, padding()), producing(t, 0, load{count: 4000, random: 50}.batch(t))
 	var out []byte
 	var err error
 	n := testenv.Allocations(5, func() { out, _, err = r.Request(out[:0], frame, nil) })
@@ -175,7 +175,7 @@ func TestPiecesKeepRawSnappy(t *testing.T) {
 	binary.BigEndian.PutUint32(b[8:], uint32(len(b)-12))
 	binary.BigEndian.PutUint32(b[17:], crc32.Checksum(b[21:], crc32.MakeTable(crc32.Castagnoli)))
 	for _, acks := range []int16{1, 0} {
-		out, _, err := compiledAlone(t, padding()).Request(nil, producing(t, acks, b), nil)
+		out, _, err := compiledByName(t, padding()).Request(nil, producing(t, acks, b), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
