@@ -39,6 +39,7 @@ var parts = []part{
 	{"quorum", nodes, (*interop).quorum},
 	{"records", 1, (*interop).records},
 	{"stored", 1, (*interop).stored},
+	{"shapes", 1, (*interop).shapes},
 	{"masked", 1, (*interop).masked},
 	{"denials", 1, (*interop).denials},
 	{"recovery", 1, (*interop).recovery},

@@ -9,7 +9,7 @@ import (
 // identifiers lists by type the fields that a named integer may supply. Users' packages depend on
 // each of them, so add to it, but never remove anything.
 var identifiers = map[string][]string{
-	"int16": strings.Fields(`OngoingTxnProducerEpoch ProducerEpoch V3AndBelowProducerEpoch`),
+	"int16": strings.Fields(`OngoingTxnProducerEpoch ProducerEpoch`),
 	"int32": strings.Fields(`AssignmentEpoch BrokerID CandidateEpoch CandidateID CommittedLeaderEpoch ControllerEpoch
 		ControllerID CoordinatorEpoch CurrentLeaderEpoch EndpointInformationEpoch Epoch GenerationID
 		GenerationIDOrMemberEpoch GroupEpoch ID LastFetchedEpoch LastOffsetEpoch Leader LeaderEpoch LeaderID
@@ -18,7 +18,7 @@ var identifiers = map[string][]string{
 	"int64": strings.Fields(`BaseOffset BrokerEpoch CommittedOffset CurrentMetadataOffset CurrentTxnStartOffset EndOffset
 		FetchOffset FinalizedFeaturesEpoch FirstOffset HighWatermark LastOffset LastStableOffset
 		LogEndOffset LogStartOffset LowWatermark Offset OngoingTxnProducerID PreviousBrokerEpoch ProducerID
-		ProducerIDStart ReplicaEpoch StartOffset V3AndBelowProducerID`),
+		ProducerIDStart ReplicaEpoch StartOffset`),
 	"[]int16": strings.Fields(`RepartitionSourceTopics SourceTopicRegex SourceTopics`),
 	"[]int32": strings.Fields(`AddingReplicas BrokerIDs EligibleLeaderReplicas Isr IsrNodes LastKnownElr NewIsr OfflineReplicas
 		Partitions PreferredSuccessors RemovingReplicas ReplicaNodes Replicas`),

@@ -10,8 +10,10 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/deletetopics"
 	"github.com/kafkawire/kafkawire/fastcodec/api/describetopicpartitions"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
+	"github.com/kafkawire/kafkawire/fastcodec/api/findcoordinator"
 	"github.com/kafkawire/kafkawire/fastcodec/api/heartbeat"
 	"github.com/kafkawire/kafkawire/fastcodec/api/joingroup"
+	"github.com/kafkawire/kafkawire/fastcodec/api/leavegroup"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 )
@@ -205,7 +207,6 @@ var _ func(*Deleting) = kwUnchanged_Deleting
 func kwUnchanged_Deleting[Stale_RunGoGenerate ~struct {
 	_      struct{} `kafka:"TimeoutMs"`
 	Topics []Named  `kafka:"Topics"`
-	Names  []string `kafka:"TopicNames"`
 }](*Stale_RunGoGenerate) {
 }
 
@@ -215,6 +216,44 @@ func kwUnchanged_Named[Stale_RunGoGenerate ~struct {
 	Name T1             `kafka:"Topic,nonnull"`
 	ID   fastcodec.UUID `kafka:"TopicID"`
 }, T1 ~[]byte](*Stale_RunGoGenerate) {
+}
+
+var _ func(*Found) = kwUnchanged_Found
+
+func kwUnchanged_Found[Stale_RunGoGenerate ~struct {
+	_            struct{}      `kafka:"ThrottleTimeMs"`
+	Coordinators []Coordinator `kafka:"Coordinators"`
+}](*Stale_RunGoGenerate) {
+}
+
+var _ func(*Coordinator) = kwUnchanged_Coordinator
+
+func kwUnchanged_Coordinator[Stale_RunGoGenerate ~struct {
+	Result
+	Key     T1      `kafka:"Key"`
+	ID      T2      `kafka:"NodeID"`
+	Host    string  `kafka:"Host"`
+	Port    int32   `kafka:"Port"`
+	Message *string `kafka:"ErrorMessage"`
+}, T1 ~[]byte, T2 ~int32](*Stale_RunGoGenerate) {
+}
+
+var _ func(*Left) = kwUnchanged_Left
+
+func kwUnchanged_Left[Stale_RunGoGenerate ~struct {
+	_ struct{} `kafka:"ThrottleTimeMs"`
+	Result
+	Members []*Leaver `kafka:"Members"`
+}](*Stale_RunGoGenerate) {
+}
+
+var _ func(*Leaver) = kwUnchanged_Leaver
+
+func kwUnchanged_Leaver[Stale_RunGoGenerate ~struct {
+	_ struct{} `kafka:"GroupInstanceID"`
+	Result
+	ID string `kafka:"MemberID"`
+}](*Stale_RunGoGenerate) {
 }
 
 var _ func(*Asking) = kwUnchanged_Asking
@@ -5988,18 +6027,51 @@ func fill_Fetching_ForgottenTopicsData(d *fetch.RequestForgottenTopicData, x *Wa
 	return nil
 }
 
+func append_Deleting_Topics_v0(b []byte, all []Named) []byte {
+	for i := range all {
+		x := &all[i]
+		switch {
+		default: // a usual element
+			end := len(b) + 128
+			if uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[128]byte)(b[len(b):end:end]), 0
+			if !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			b = b[:len(b)+o]
+			continue
+		}
+		if !x.ID.IsZero() {
+			return nil
+		}
+		if b = kwString(b, x.Name, false); b == nil {
+			return nil
+		}
+	}
+	return b
+}
+
 func append_Deleting_v0(b []byte, x *Deleting) []byte {
 	if x == nil {
 		return nil
 	}
 	var w []byte
-	if len(x.Topics) > 0 {
-		return nil
-	}
 	b, w = kwExtend(b, 4)
-	binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Names)))
-	for _, v := range x.Names {
-		if b = kwString(b, []byte(v), false); b == nil {
+	binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Topics)))
+	if len(x.Topics) > 0 {
+		if b = append_Deleting_Topics_v0(b, x.Topics); b == nil {
 			return nil
 		}
 	}
@@ -6008,18 +6080,51 @@ func append_Deleting_v0(b []byte, x *Deleting) []byte {
 	return b
 }
 
+func append_Deleting_Topics_v4(b []byte, all []Named) []byte {
+	for i := range all {
+		x := &all[i]
+		switch {
+		default: // a usual element
+			end := len(b) + 127
+			if uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[127]byte)(b[len(b):end:end]), 0
+			if !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			b = b[:len(b)+o]
+			continue
+		}
+		if !x.ID.IsZero() {
+			return nil
+		}
+		if b = kwString(b, x.Name, true); b == nil {
+			return nil
+		}
+	}
+	return b
+}
+
 func append_Deleting_v4(b []byte, x *Deleting) []byte {
 	if x == nil {
 		return nil
 	}
 	var w []byte
+	b = append(b, byte(len(x.Topics)+1))
+	b = kwWiden(b, len(x.Topics))
 	if len(x.Topics) > 0 {
-		return nil
-	}
-	b = append(b, byte(len(x.Names)+1))
-	b = kwWiden(b, len(x.Names))
-	for _, v := range x.Names {
-		if b = kwString(b, []byte(v), true); b == nil {
+		if b = append_Deleting_Topics_v4(b, x.Topics); b == nil {
 			return nil
 		}
 	}
@@ -6073,9 +6178,6 @@ func append_Deleting_v6(b []byte, x *Deleting) []byte {
 		return nil
 	}
 	var w []byte
-	if len(x.Names) > len(x.Topics) {
-		return nil
-	}
 	b = append(b, byte(len(x.Topics)+1))
 	b = kwWiden(b, len(x.Topics))
 	if len(x.Topics) > 0 {
@@ -6108,9 +6210,6 @@ func (x *Deleting) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		v, o := (*[150]byte)(b[len(b):end:end]), 0
 		xx := &x.Topics[0]
-		if len(x.Names) > len(x.Topics) {
-			break
-		}
 		v[o+0] = 2 // one element
 		o += 1
 		{
@@ -6139,24 +6238,29 @@ func (x *Deleting) AppendTo(dst []byte, version int16) ([]byte, error) {
 	case version >= 4 && version <= 5:
 		b := dst
 		end := len(b) + 133
-		if x == nil || len(x.Names) != 1 || uint(end) > uint(cap(b)) {
+		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
 		v, o := (*[133]byte)(b[len(b):end:end]), 0
-		if len(x.Topics) > 0 {
-			break
-		}
+		xx := &x.Topics[0]
 		v[o+0] = 2 // one element
 		o += 1
 		{
-			s := []byte(x.Names[0])
-			if len(s) > 126 {
+			x := xx
+			_ = x
+			if !x.ID.IsZero() {
 				break
 			}
-			v[o+0] = byte(len(s) + 1)
-			o += 1
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
 		}
 		binary.BigEndian.PutUint32(v[o+0:], 30000) // TimeoutMs
 		v[o+4] = 0                                 // no tagged fields
@@ -6166,24 +6270,29 @@ func (x *Deleting) AppendTo(dst []byte, version int16) ([]byte, error) {
 	case version >= 0 && version <= 3:
 		b := dst
 		end := len(b) + 136
-		if x == nil || len(x.Names) != 1 || uint(end) > uint(cap(b)) {
+		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(b)) {
 			break
 		}
 		v, o := (*[136]byte)(b[len(b):end:end]), 0
-		if len(x.Topics) > 0 {
-			break
-		}
+		xx := &x.Topics[0]
 		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
-			s := []byte(x.Names[0])
-			if len(s) > 126 {
+			x := xx
+			_ = x
+			if !x.ID.IsZero() {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
 		}
 		binary.BigEndian.PutUint32(v[o+0:], 30000) // TimeoutMs
 		o += 4
@@ -6234,9 +6343,6 @@ func (x *Deleting) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 		v[o+0] = 0 // no tagged fields in the header
 		o += 1
 		stored = o
-		if len(x.Names) > len(x.Topics) {
-			break
-		}
 		v[o+0] = 2 // one element
 		o += 1
 		{
@@ -6266,10 +6372,11 @@ func (x *Deleting) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 	case version >= 4 && version <= 5:
 		b := dst
 		end := len(b) + 274
-		if x == nil || len(x.Names) != 1 || h.Key != fastcodec.DeleteTopics || kwTagged(h) || uint(end) > uint(cap(b)) {
+		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.DeleteTopics || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
 		v, o := (*[274]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
 		v[o+4] = 0  // the API key
 		v[o+5] = 20 // the API key
 		v[o+6] = byte(version >> 8)
@@ -6285,20 +6392,24 @@ func (x *Deleting) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 		v[o+0] = 0 // no tagged fields in the header
 		o += 1
 		stored = o
-		if len(x.Topics) > 0 {
-			break
-		}
 		v[o+0] = 2 // one element
 		o += 1
 		{
-			s := []byte(x.Names[0])
-			if len(s) > 126 {
+			x := xx
+			_ = x
+			if !x.ID.IsZero() {
 				break
 			}
-			v[o+0] = byte(len(s) + 1)
-			o += 1
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
 		}
 		binary.BigEndian.PutUint32(v[o+0:], 30000) // TimeoutMs
 		v[o+4] = 0                                 // no tagged fields
@@ -6309,10 +6420,11 @@ func (x *Deleting) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 	case version >= 0 && version <= 3:
 		b := dst
 		end := len(b) + 276
-		if x == nil || len(x.Names) != 1 || h.Key != fastcodec.DeleteTopics || kwTagged(h) || uint(end) > uint(cap(b)) {
+		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.DeleteTopics || kwTagged(h) || uint(end) > uint(cap(b)) {
 			break
 		}
 		v, o := (*[276]byte)(b[len(b):end:end]), 0
+		xx := &x.Topics[0]
 		v[o+4] = 0  // the API key
 		v[o+5] = 20 // the API key
 		v[o+6] = byte(version >> 8)
@@ -6326,20 +6438,24 @@ func (x *Deleting) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 		kwPutID((*[128]byte)(v[o:]), id)
 		o += 2 + len(id)
 		stored = o
-		if len(x.Topics) > 0 {
-			break
-		}
 		binary.BigEndian.PutUint32(v[o+0:], 1) // one element
 		o += 4
 		{
-			s := []byte(x.Names[0])
-			if len(s) > 126 {
+			x := xx
+			_ = x
+			if !x.ID.IsZero() {
 				break
 			}
-			binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
-			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
-			o += len(s)
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
 		}
 		binary.BigEndian.PutUint32(v[o+0:], 30000) // TimeoutMs
 		o += 4
@@ -6397,10 +6513,6 @@ func fill_Deleting(d *deletetopics.RequestData, x *Deleting, version int16) *fas
 			return err
 		}
 	}
-	kwMake(&d.TopicNames, x.Names)
-	for i := range x.Names {
-		d.TopicNames[i] = []byte(x.Names[i])
-	}
 	return nil
 }
 
@@ -6410,6 +6522,1322 @@ func fill_Deleting_Topics(d *deletetopics.RequestTopicData, x *Named, version in
 	}
 	d.Topic = kwNotNull(kwClone(x.Name))
 	d.TopicID = x.ID
+	return nil
+}
+
+func append_Found_Coordinators_v0(b []byte, all []Coordinator) []byte {
+	for i := range all {
+		x := &all[i]
+		switch {
+		default: // a usual element
+			end := len(b) + 138
+			if uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[138]byte)(b[len(b):end:end]), 0
+			binary.BigEndian.PutUint16(v[o+0:], uint16(x.Result.Code))
+			binary.BigEndian.PutUint32(v[o+2:], uint32(x.ID))
+			o += 6
+			{
+				s := []byte(x.Host)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.Port))
+			o += 4
+			b = b[:len(b)+o]
+			continue
+		}
+		var w []byte
+		b, w = kwExtend(b, 6)
+		binary.BigEndian.PutUint16(w[0:2], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(w[2:6], uint32(x.ID))
+		if b = kwString(b, []byte(x.Host), false); b == nil {
+			return nil
+		}
+		b, w = kwExtend(b, 4)
+		binary.BigEndian.PutUint32(w[0:4], uint32(x.Port))
+	}
+	return b
+}
+
+func append_Found_v0(b []byte, x *Found) []byte {
+	if x == nil {
+		return nil
+	}
+	if len(x.Coordinators) != 1 {
+		return nil
+	}
+	if len(x.Coordinators) > 0 {
+		if b = append_Found_Coordinators_v0(b, x.Coordinators); b == nil {
+			return nil
+		}
+	}
+	return b
+}
+
+func append_Found_Coordinators_v1(b []byte, all []Coordinator) []byte {
+	for i := range all {
+		x := &all[i]
+		switch {
+		default: // a usual element
+			end := len(b) + 140
+			if x.Message != nil || uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[140]byte)(b[len(b):end:end]), 0
+			binary.BigEndian.PutUint16(v[o+0:], uint16(x.Result.Code))
+			binary.BigEndian.PutUint16(v[o+2:], 0xffff) // ErrorMessage is null
+			binary.BigEndian.PutUint32(v[o+4:], uint32(x.ID))
+			o += 8
+			{
+				s := []byte(x.Host)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.Port))
+			o += 4
+			b = b[:len(b)+o]
+			continue
+		}
+		var w []byte
+		b, w = kwExtend(b, 2)
+		binary.BigEndian.PutUint16(w[0:2], uint16(x.Result.Code))
+		if x.Message == nil {
+			b, w = kwExtend(b, 2)
+			binary.BigEndian.PutUint16(w[0:2], 0xffff) // ErrorMessage is null
+		} else {
+			if b = kwString(b, []byte(*x.Message), false); b == nil {
+				return nil
+			}
+		}
+		b, w = kwExtend(b, 4)
+		binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
+		if b = kwString(b, []byte(x.Host), false); b == nil {
+			return nil
+		}
+		b, w = kwExtend(b, 4)
+		binary.BigEndian.PutUint32(w[0:4], uint32(x.Port))
+	}
+	return b
+}
+
+func append_Found_v1(b []byte, x *Found) []byte {
+	if x == nil {
+		return nil
+	}
+	var w []byte
+	b, w = kwExtend(b, 4)
+	binary.BigEndian.PutUint32(w[0:4], 0) // ThrottleTimeMs
+	if len(x.Coordinators) != 1 {
+		return nil
+	}
+	if len(x.Coordinators) > 0 {
+		if b = append_Found_Coordinators_v1(b, x.Coordinators); b == nil {
+			return nil
+		}
+	}
+	return b
+}
+
+func append_Found_Coordinators_v3(b []byte, all []Coordinator) []byte {
+	for i := range all {
+		x := &all[i]
+		switch {
+		default: // a usual element
+			end := len(b) + 138
+			if x.Message != nil || uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[138]byte)(b[len(b):end:end]), 0
+			binary.BigEndian.PutUint16(v[o+0:], uint16(x.Result.Code))
+			v[o+2] = 0 // ErrorMessage is null
+			binary.BigEndian.PutUint32(v[o+3:], uint32(x.ID))
+			o += 7
+			{
+				s := []byte(x.Host)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.Port))
+			o += 4
+			b = b[:len(b)+o]
+			continue
+		}
+		var w []byte
+		b, w = kwExtend(b, 2)
+		binary.BigEndian.PutUint16(w[0:2], uint16(x.Result.Code))
+		if x.Message == nil {
+			b = append(b, 0) // ErrorMessage is null
+		} else {
+			if b = kwString(b, []byte(*x.Message), true); b == nil {
+				return nil
+			}
+		}
+		b, w = kwExtend(b, 4)
+		binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
+		if b = kwString(b, []byte(x.Host), true); b == nil {
+			return nil
+		}
+		b, w = kwExtend(b, 4)
+		binary.BigEndian.PutUint32(w[0:4], uint32(x.Port))
+	}
+	return b
+}
+
+func append_Found_v3(b []byte, x *Found) []byte {
+	if x == nil {
+		return nil
+	}
+	var w []byte
+	b, w = kwExtend(b, 4)
+	binary.BigEndian.PutUint32(w[0:4], 0) // ThrottleTimeMs
+	if len(x.Coordinators) != 1 {
+		return nil
+	}
+	if len(x.Coordinators) > 0 {
+		if b = append_Found_Coordinators_v3(b, x.Coordinators); b == nil {
+			return nil
+		}
+	}
+	b = append(b, 0) // no tagged fields
+	return b
+}
+
+func append_Found_Coordinators_v4(b []byte, all []Coordinator) []byte {
+	for i := range all {
+		x := &all[i]
+		switch {
+		default: // a usual element
+			end := len(b) + 266
+			if x.Message != nil || uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[266]byte)(b[len(b):end:end]), 0
+			if x.Key == nil {
+				break
+			}
+			{
+				s := x.Key
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+			o += 4
+			{
+				s := []byte(x.Host)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.Port))
+			binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+			v[o+6] = 0 // ErrorMessage is null
+			v[o+7] = 0 // no tagged fields
+			o += 8
+			b = b[:len(b)+o]
+			continue
+		}
+		var w []byte
+		if x.Key == nil {
+			return nil
+		}
+		if b = kwString(b, x.Key, true); b == nil {
+			return nil
+		}
+		b, w = kwExtend(b, 4)
+		binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
+		if b = kwString(b, []byte(x.Host), true); b == nil {
+			return nil
+		}
+		b, w = kwExtend(b, 6)
+		binary.BigEndian.PutUint32(w[0:4], uint32(x.Port))
+		binary.BigEndian.PutUint16(w[4:6], uint16(x.Result.Code))
+		if x.Message == nil {
+			b = append(b, 0) // ErrorMessage is null
+		} else {
+			if b = kwString(b, []byte(*x.Message), true); b == nil {
+				return nil
+			}
+		}
+		b = append(b, 0) // no tagged fields
+	}
+	return b
+}
+
+func append_Found_v4(b []byte, x *Found) []byte {
+	if x == nil {
+		return nil
+	}
+	var w []byte
+	b, w = kwExtend(b, 5)
+	binary.BigEndian.PutUint32(w[0:4], 0) // ThrottleTimeMs
+	w[4] = byte(len(x.Coordinators) + 1)
+	b = kwWiden(b, len(x.Coordinators))
+	if len(x.Coordinators) > 0 {
+		if b = append_Found_Coordinators_v4(b, x.Coordinators); b == nil {
+			return nil
+		}
+	}
+	b = append(b, 0) // no tagged fields
+	return b
+}
+
+// APIKey returns fastcodec.FindCoordinator.
+func (*Found) APIKey() fastcodec.APIKey { return fastcodec.FindCoordinator }
+
+// MessageName returns Kafka's name of the message.
+func (*Found) MessageName() string { return "FindCoordinatorResponse" }
+
+// AppendTo appends the message's body at the given version to dst. If a field can't be written,
+// it returns dst as it was, and an error that names the field. No slice in x may lie in the
+// spare capacity of dst.
+func (x *Found) AppendTo(dst []byte, version int16) ([]byte, error) {
+	switch {
+	case version >= 4 && version <= 6:
+		b := dst
+		end := len(b) + 399
+		if x == nil || len(x.Coordinators) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[399]byte)(b[len(b):end:end]), 0
+		xx := &x.Coordinators[0]
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		v[o+4] = 2                             // one element
+		o += 5
+		{
+			x := xx
+			_ = x
+			if x.Key == nil {
+				break
+			}
+			{
+				s := x.Key
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+			o += 4
+			{
+				s := []byte(x.Host)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.Port))
+			binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+			o += 6
+			if x.Message == nil {
+				v[o+0] = 0 // ErrorMessage is null
+				o += 1
+			} else {
+				{
+					s := []byte(*x.Message)
+					if len(s) > 126 {
+						break
+					}
+					v[o+0] = byte(len(s) + 1)
+					o += 1
+					kwPut((*[126]byte)(v[o:]), s)
+					o += len(s)
+				}
+			}
+		}
+		v[o+0] = 0 // no tagged fields
+		v[o+1] = 0 // no tagged fields
+		o += 2
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 3:
+		b := dst
+		end := len(b) + 270
+		if x == nil || len(x.Coordinators) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[270]byte)(b[len(b):end:end]), 0
+		xx := &x.Coordinators[0]
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		o += 4
+		if len(x.Coordinators) != 1 {
+			break
+		}
+		{
+			x := xx
+			_ = x
+			binary.BigEndian.PutUint16(v[o+0:], uint16(x.Result.Code))
+			o += 2
+			if x.Message == nil {
+				v[o+0] = 0 // ErrorMessage is null
+				o += 1
+			} else {
+				{
+					s := []byte(*x.Message)
+					if len(s) > 126 {
+						break
+					}
+					v[o+0] = byte(len(s) + 1)
+					o += 1
+					kwPut((*[126]byte)(v[o:]), s)
+					o += len(s)
+				}
+			}
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+			o += 4
+			{
+				s := []byte(x.Host)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.Port))
+			o += 4
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		b = b[:len(b)+o]
+		return b, nil
+	case version >= 1 && version <= 2:
+		b := dst
+		end := len(b) + 272
+		if x == nil || len(x.Coordinators) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[272]byte)(b[len(b):end:end]), 0
+		xx := &x.Coordinators[0]
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		o += 4
+		if len(x.Coordinators) != 1 {
+			break
+		}
+		{
+			x := xx
+			_ = x
+			binary.BigEndian.PutUint16(v[o+0:], uint16(x.Result.Code))
+			o += 2
+			if x.Message == nil {
+				binary.BigEndian.PutUint16(v[o+0:], 0xffff) // ErrorMessage is null
+				o += 2
+			} else {
+				{
+					s := []byte(*x.Message)
+					if len(s) > 126 {
+						break
+					}
+					binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+					o += 2
+					kwPut((*[126]byte)(v[o:]), s)
+					o += len(s)
+				}
+			}
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+			o += 4
+			{
+				s := []byte(x.Host)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.Port))
+			o += 4
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 0:
+		b := dst
+		end := len(b) + 138
+		if x == nil || len(x.Coordinators) != 1 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[138]byte)(b[len(b):end:end]), 0
+		xx := &x.Coordinators[0]
+		if len(x.Coordinators) != 1 {
+			break
+		}
+		{
+			x := xx
+			_ = x
+			binary.BigEndian.PutUint16(v[o+0:], uint16(x.Result.Code))
+			binary.BigEndian.PutUint32(v[o+2:], uint32(x.ID))
+			o += 6
+			{
+				s := []byte(x.Host)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.Port))
+			o += 4
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	}
+	var b []byte // stays nil if a field can't be written
+	switch {
+	case version >= 4 && version <= 6:
+		b = append_Found_v4(dst, x)
+	case version == 3:
+		b = append_Found_v3(dst, x)
+	case version >= 1 && version <= 2:
+		b = append_Found_v1(dst, x)
+	case version == 0:
+		b = append_Found_v0(dst, x)
+	}
+	if b == nil {
+		return append_Found_fallback(dst, x, version)
+	}
+	return b, nil
+}
+
+// AppendFrame is like fastcodec.AppendResponse with x as the body, but faster.
+// A local x stays on the stack.
+func (x *Found) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	version := h.Version
+	stored := 0 // the header is written only once, since its fields may lie in dst
+	switch {
+	case version >= 4 && version <= 6:
+		b := dst
+		end := len(b) + 408
+		if x == nil || len(x.Coordinators) != 1 || h.Key != fastcodec.FindCoordinator || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[408]byte)(b[len(b):end:end]), 0
+		xx := &x.Coordinators[0]
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		v[o+8] = 0 // no tagged fields in the header
+		o += 9
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		v[o+4] = 2                             // one element
+		o += 5
+		{
+			x := xx
+			_ = x
+			if x.Key == nil {
+				break
+			}
+			{
+				s := x.Key
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+			o += 4
+			{
+				s := []byte(x.Host)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.Port))
+			binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+			o += 6
+			if x.Message == nil {
+				v[o+0] = 0 // ErrorMessage is null
+				o += 1
+			} else {
+				{
+					s := []byte(*x.Message)
+					if len(s) > 126 {
+						break
+					}
+					v[o+0] = byte(len(s) + 1)
+					o += 1
+					kwPut((*[126]byte)(v[o:]), s)
+					o += len(s)
+				}
+			}
+		}
+		v[o+0] = 0 // no tagged fields
+		v[o+1] = 0 // no tagged fields
+		o += 2
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case version == 3:
+		b := dst
+		end := len(b) + 279
+		if x == nil || len(x.Coordinators) != 1 || h.Key != fastcodec.FindCoordinator || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[279]byte)(b[len(b):end:end]), 0
+		xx := &x.Coordinators[0]
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		v[o+8] = 0 // no tagged fields in the header
+		o += 9
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		o += 4
+		if len(x.Coordinators) != 1 {
+			break
+		}
+		{
+			x := xx
+			_ = x
+			binary.BigEndian.PutUint16(v[o+0:], uint16(x.Result.Code))
+			o += 2
+			if x.Message == nil {
+				v[o+0] = 0 // ErrorMessage is null
+				o += 1
+			} else {
+				{
+					s := []byte(*x.Message)
+					if len(s) > 126 {
+						break
+					}
+					v[o+0] = byte(len(s) + 1)
+					o += 1
+					kwPut((*[126]byte)(v[o:]), s)
+					o += len(s)
+				}
+			}
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+			o += 4
+			{
+				s := []byte(x.Host)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.Port))
+			o += 4
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case version >= 1 && version <= 2:
+		b := dst
+		end := len(b) + 280
+		if x == nil || len(x.Coordinators) != 1 || h.Key != fastcodec.FindCoordinator || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[280]byte)(b[len(b):end:end]), 0
+		xx := &x.Coordinators[0]
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		o += 4
+		if len(x.Coordinators) != 1 {
+			break
+		}
+		{
+			x := xx
+			_ = x
+			binary.BigEndian.PutUint16(v[o+0:], uint16(x.Result.Code))
+			o += 2
+			if x.Message == nil {
+				binary.BigEndian.PutUint16(v[o+0:], 0xffff) // ErrorMessage is null
+				o += 2
+			} else {
+				{
+					s := []byte(*x.Message)
+					if len(s) > 126 {
+						break
+					}
+					binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+					o += 2
+					kwPut((*[126]byte)(v[o:]), s)
+					o += len(s)
+				}
+			}
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.ID))
+			o += 4
+			{
+				s := []byte(x.Host)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.Port))
+			o += 4
+		}
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case version == 0:
+		b := dst
+		end := len(b) + 146
+		if x == nil || len(x.Coordinators) != 1 || h.Key != fastcodec.FindCoordinator || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[146]byte)(b[len(b):end:end]), 0
+		xx := &x.Coordinators[0]
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		if len(x.Coordinators) != 1 {
+			break
+		}
+		{
+			x := xx
+			_ = x
+			binary.BigEndian.PutUint16(v[o+0:], uint16(x.Result.Code))
+			binary.BigEndian.PutUint32(v[o+2:], uint32(x.ID))
+			o += 6
+			{
+				s := []byte(x.Host)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint32(v[o+0:], uint32(x.Port))
+			o += 4
+		}
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
+		return b, nil
+	}
+	var head []byte
+	if stored == 0 {
+		head = kwPutResponseHeader(dst, h, fastcodec.FindCoordinator, 0, 3, 6)
+	} else {
+		head = dst[:len(dst)+stored]
+	}
+	if head == nil {
+		var err error
+		if head, err = fastcodec.AppendResponse(dst, h, kwEmptyBody(fastcodec.FindCoordinator)); err != nil {
+			return head, err
+		}
+	}
+	var b []byte // stays nil if a field can't be written
+	switch {
+	case version >= 4 && version <= 6:
+		b = append_Found_v4(head, x)
+	case version == 3:
+		b = append_Found_v3(head, x)
+	case version >= 1 && version <= 2:
+		b = append_Found_v1(head, x)
+	case version == 0:
+		b = append_Found_v0(head, x)
+	}
+	if kwPutSize(b, len(dst)) {
+		return b, nil
+	}
+	b, err := x.AppendTo(head, version)
+	return kwEndFrame(b, len(dst), err)
+}
+
+// append_Found_fallback writes x through the library's struct, which knows later versions and explains errors.
+func append_Found_fallback(dst []byte, x *Found, version int16) ([]byte, error) {
+	d := findcoordinator.NewResponseData()
+	if err := fill_Found(&d, x, version); err != nil {
+		err.Message, err.Version = x.MessageName(), version
+		return dst, err
+	}
+	return d.AppendTo(dst, version)
+}
+
+func fill_Found(d *findcoordinator.ResponseData, x *Found, version int16) *fastcodec.Error {
+	if x == nil {
+		return kwNilError("a struct")
+	}
+	kwMake(&d.Coordinators, x.Coordinators)
+	for i := range x.Coordinators {
+		d.Coordinators[i] = findcoordinator.NewResponseCoordinatorData()
+		if err := fill_Found_Coordinators(&d.Coordinators[i], &x.Coordinators[i], version); err != nil {
+			err.Path.Prepend("Coordinators", i)
+			return err
+		}
+	}
+	return nil
+}
+
+func fill_Found_Coordinators(d *findcoordinator.ResponseCoordinatorData, x *Coordinator, version int16) *fastcodec.Error {
+	if x == nil {
+		return kwNilError("a struct")
+	}
+	d.Key = kwClone(x.Key)
+	d.NodeID = int32(x.ID)
+	d.Host = []byte(x.Host)
+	d.Port = x.Port
+	d.ErrorCode = x.Result.Code
+	d.ErrorMessage = kwNullable(x.Message)
+	return nil
+}
+
+func append_Left_v0(b []byte, x *Left) []byte {
+	if x == nil {
+		return nil
+	}
+	var w []byte
+	if len(x.Members) > 1 || func() bool {
+		for i := range x.Members {
+			if x := x.Members[i]; x == nil {
+				return true
+			}
+		}
+		return false
+	}() {
+		return nil
+	}
+	code := int16(x.Result.Code)
+	if code == 0 && len(x.Members) > 0 {
+		code = int16(x.Members[0].Result.Code)
+	}
+	b, w = kwExtend(b, 2)
+	binary.BigEndian.PutUint16(w[0:2], uint16(code))
+	return b
+}
+
+func append_Left_v1(b []byte, x *Left) []byte {
+	if x == nil {
+		return nil
+	}
+	var w []byte
+	b, w = kwExtend(b, 4)
+	binary.BigEndian.PutUint32(w[0:4], 0) // ThrottleTimeMs
+	if len(x.Members) > 1 || func() bool {
+		for i := range x.Members {
+			if x := x.Members[i]; x == nil {
+				return true
+			}
+		}
+		return false
+	}() {
+		return nil
+	}
+	code := int16(x.Result.Code)
+	if code == 0 && len(x.Members) > 0 {
+		code = int16(x.Members[0].Result.Code)
+	}
+	b, w = kwExtend(b, 2)
+	binary.BigEndian.PutUint16(w[0:2], uint16(code))
+	return b
+}
+
+func append_Left_Members_v3(b []byte, all []*Leaver) []byte {
+	for _, x := range all {
+		if x == nil {
+			return nil
+		}
+		switch {
+		default: // a usual element
+			end := len(b) + 132
+			if uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[132]byte)(b[len(b):end:end]), 0
+			{
+				s := []byte(x.ID)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint16(v[o+0:], 0) // GroupInstanceID is empty
+			binary.BigEndian.PutUint16(v[o+2:], uint16(x.Result.Code))
+			o += 4
+			b = b[:len(b)+o]
+			continue
+		}
+		var w []byte
+		if b = kwString(b, []byte(x.ID), false); b == nil {
+			return nil
+		}
+		b, w = kwExtend(b, 4)
+		binary.BigEndian.PutUint16(w[0:2], 0) // GroupInstanceID is empty
+		binary.BigEndian.PutUint16(w[2:4], uint16(x.Result.Code))
+	}
+	return b
+}
+
+func append_Left_v3(b []byte, x *Left) []byte {
+	if x == nil {
+		return nil
+	}
+	var w []byte
+	b, w = kwExtend(b, 10)
+	binary.BigEndian.PutUint32(w[0:4], 0) // ThrottleTimeMs
+	binary.BigEndian.PutUint16(w[4:6], uint16(x.Result.Code))
+	binary.BigEndian.PutUint32(w[6:10], uint32(len(x.Members)))
+	if len(x.Members) > 0 {
+		if b = append_Left_Members_v3(b, x.Members); b == nil {
+			return nil
+		}
+	}
+	return b
+}
+
+func append_Left_Members_v4(b []byte, all []*Leaver) []byte {
+	for _, x := range all {
+		if x == nil {
+			return nil
+		}
+		switch {
+		default: // a usual element
+			end := len(b) + 131
+			if uint(end) > uint(cap(b)) {
+				break
+			}
+			v, o := (*[131]byte)(b[len(b):end:end]), 0
+			{
+				s := []byte(x.ID)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 1 // GroupInstanceID is empty
+			binary.BigEndian.PutUint16(v[o+1:], uint16(x.Result.Code))
+			v[o+3] = 0 // no tagged fields
+			o += 4
+			b = b[:len(b)+o]
+			continue
+		}
+		var w []byte
+		if b = kwString(b, []byte(x.ID), true); b == nil {
+			return nil
+		}
+		b, w = kwExtend(b, 4)
+		w[0] = 1 // GroupInstanceID is empty
+		binary.BigEndian.PutUint16(w[1:3], uint16(x.Result.Code))
+		w[3] = 0 // no tagged fields
+	}
+	return b
+}
+
+func append_Left_v4(b []byte, x *Left) []byte {
+	if x == nil {
+		return nil
+	}
+	var w []byte
+	b, w = kwExtend(b, 7)
+	binary.BigEndian.PutUint32(w[0:4], 0) // ThrottleTimeMs
+	binary.BigEndian.PutUint16(w[4:6], uint16(x.Result.Code))
+	w[6] = byte(len(x.Members) + 1)
+	b = kwWiden(b, len(x.Members))
+	if len(x.Members) > 0 {
+		if b = append_Left_Members_v4(b, x.Members); b == nil {
+			return nil
+		}
+	}
+	b = append(b, 0) // no tagged fields
+	return b
+}
+
+// APIKey returns fastcodec.LeaveGroup.
+func (*Left) APIKey() fastcodec.APIKey { return fastcodec.LeaveGroup }
+
+// MessageName returns Kafka's name of the message.
+func (*Left) MessageName() string { return "LeaveGroupResponse" }
+
+// AppendTo appends the message's body at the given version to dst. If a field can't be written,
+// it returns dst as it was, and an error that names the field. No slice in x may lie in the
+// spare capacity of dst.
+func (x *Left) AppendTo(dst []byte, version int16) ([]byte, error) {
+	switch {
+	case version >= 4 && version <= 5:
+		b := dst
+		end := len(b) + 139
+		if x == nil || len(x.Members) != 1 || x.Members[0] == nil || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[139]byte)(b[len(b):end:end]), 0
+		xx := x.Members[0]
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		v[o+6] = 2 // one element
+		o += 7
+		{
+			x := xx
+			_ = x
+			{
+				s := []byte(x.ID)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 1 // GroupInstanceID is empty
+			binary.BigEndian.PutUint16(v[o+1:], uint16(x.Result.Code))
+			v[o+3] = 0 // no tagged fields
+			o += 4
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 3:
+		b := dst
+		end := len(b) + 142
+		if x == nil || len(x.Members) != 1 || x.Members[0] == nil || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[142]byte)(b[len(b):end:end]), 0
+		xx := x.Members[0]
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 1) // one element
+		o += 10
+		{
+			x := xx
+			_ = x
+			{
+				s := []byte(x.ID)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint16(v[o+0:], 0) // GroupInstanceID is empty
+			binary.BigEndian.PutUint16(v[o+2:], uint16(x.Result.Code))
+			o += 4
+		}
+		b = b[:len(b)+o]
+		return b, nil
+	case version >= 1 && version <= 2:
+		b := dst
+		end := len(b) + 6
+		if x == nil || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[6]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		o += 4
+		if len(x.Members) > 1 || func() bool {
+			for i := range x.Members {
+				if x := x.Members[i]; x == nil {
+					return true
+				}
+			}
+			return false
+		}() {
+			break
+		}
+		code := int16(x.Result.Code)
+		if code == 0 && len(x.Members) > 0 {
+			code = int16(x.Members[0].Result.Code)
+		}
+		binary.BigEndian.PutUint16(v[o+0:], uint16(code))
+		o += 2
+		b = b[:len(b)+o]
+		return b, nil
+	case version == 0:
+		b := dst
+		end := len(b) + 2
+		if x == nil || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[2]byte)(b[len(b):end:end]), 0
+		if len(x.Members) > 1 || func() bool {
+			for i := range x.Members {
+				if x := x.Members[i]; x == nil {
+					return true
+				}
+			}
+			return false
+		}() {
+			break
+		}
+		code := int16(x.Result.Code)
+		if code == 0 && len(x.Members) > 0 {
+			code = int16(x.Members[0].Result.Code)
+		}
+		binary.BigEndian.PutUint16(v[o+0:], uint16(code))
+		o += 2
+		b = b[:len(b)+o]
+		return b, nil
+	}
+	var b []byte // stays nil if a field can't be written
+	switch {
+	case version >= 4 && version <= 5:
+		b = append_Left_v4(dst, x)
+	case version == 3:
+		b = append_Left_v3(dst, x)
+	case version >= 1 && version <= 2:
+		b = append_Left_v1(dst, x)
+	case version == 0:
+		b = append_Left_v0(dst, x)
+	}
+	if b == nil {
+		return append_Left_fallback(dst, x, version)
+	}
+	return b, nil
+}
+
+// AppendFrame is like fastcodec.AppendResponse with x as the body, but faster.
+// A local x stays on the stack.
+func (x *Left) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	version := h.Version
+	stored := 0 // the header is written only once, since its fields may lie in dst
+	switch {
+	case version >= 4 && version <= 5:
+		b := dst
+		end := len(b) + 148
+		if x == nil || len(x.Members) != 1 || x.Members[0] == nil || h.Key != fastcodec.LeaveGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[148]byte)(b[len(b):end:end]), 0
+		xx := x.Members[0]
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		v[o+8] = 0 // no tagged fields in the header
+		o += 9
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		v[o+6] = 2 // one element
+		o += 7
+		{
+			x := xx
+			_ = x
+			{
+				s := []byte(x.ID)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 1 // GroupInstanceID is empty
+			binary.BigEndian.PutUint16(v[o+1:], uint16(x.Result.Code))
+			v[o+3] = 0 // no tagged fields
+			o += 4
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case version == 3:
+		b := dst
+		end := len(b) + 150
+		if x == nil || len(x.Members) != 1 || x.Members[0] == nil || h.Key != fastcodec.LeaveGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[150]byte)(b[len(b):end:end]), 0
+		xx := x.Members[0]
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:], 1) // one element
+		o += 10
+		{
+			x := xx
+			_ = x
+			{
+				s := []byte(x.ID)
+				if len(s) > 126 {
+					break
+				}
+				binary.BigEndian.PutUint16(v[o+0:], uint16(len(s)))
+				o += 2
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint16(v[o+0:], 0) // GroupInstanceID is empty
+			binary.BigEndian.PutUint16(v[o+2:], uint16(x.Result.Code))
+			o += 4
+		}
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case version >= 1 && version <= 2:
+		b := dst
+		end := len(b) + 14
+		if x == nil || h.Key != fastcodec.LeaveGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[14]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:], 0) // ThrottleTimeMs
+		o += 4
+		if len(x.Members) > 1 || func() bool {
+			for i := range x.Members {
+				if x := x.Members[i]; x == nil {
+					return true
+				}
+			}
+			return false
+		}() {
+			break
+		}
+		code := int16(x.Result.Code)
+		if code == 0 && len(x.Members) > 0 {
+			code = int16(x.Members[0].Result.Code)
+		}
+		binary.BigEndian.PutUint16(v[o+0:], uint16(code))
+		o += 2
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case version == 0:
+		b := dst
+		end := len(b) + 10
+		if x == nil || h.Key != fastcodec.LeaveGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			break
+		}
+		v, o := (*[10]byte)(b[len(b):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:], uint32(h.CorrelationID))
+		o += 8
+		stored = o
+		if len(x.Members) > 1 || func() bool {
+			for i := range x.Members {
+				if x := x.Members[i]; x == nil {
+					return true
+				}
+			}
+			return false
+		}() {
+			break
+		}
+		code := int16(x.Result.Code)
+		if code == 0 && len(x.Members) > 0 {
+			code = int16(x.Members[0].Result.Code)
+		}
+		binary.BigEndian.PutUint16(v[o+0:], uint16(code))
+		o += 2
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(v[:], uint32(len(b)-len(dst)-4))
+		return b, nil
+	}
+	var head []byte
+	if stored == 0 {
+		head = kwPutResponseHeader(dst, h, fastcodec.LeaveGroup, 0, 4, 5)
+	} else {
+		head = dst[:len(dst)+stored]
+	}
+	if head == nil {
+		var err error
+		if head, err = fastcodec.AppendResponse(dst, h, kwEmptyBody(fastcodec.LeaveGroup)); err != nil {
+			return head, err
+		}
+	}
+	var b []byte // stays nil if a field can't be written
+	switch {
+	case version >= 4 && version <= 5:
+		b = append_Left_v4(head, x)
+	case version == 3:
+		b = append_Left_v3(head, x)
+	case version >= 1 && version <= 2:
+		b = append_Left_v1(head, x)
+	case version == 0:
+		b = append_Left_v0(head, x)
+	}
+	if kwPutSize(b, len(dst)) {
+		return b, nil
+	}
+	b, err := x.AppendTo(head, version)
+	return kwEndFrame(b, len(dst), err)
+}
+
+// append_Left_fallback writes x through the library's struct, which knows later versions and explains errors.
+func append_Left_fallback(dst []byte, x *Left, version int16) ([]byte, error) {
+	d := leavegroup.NewResponseData()
+	if err := fill_Left(&d, x, version); err != nil {
+		err.Message, err.Version = x.MessageName(), version
+		return dst, err
+	}
+	return d.AppendTo(dst, version)
+}
+
+func fill_Left(d *leavegroup.ResponseData, x *Left, version int16) *fastcodec.Error {
+	if x == nil {
+		return kwNilError("a struct")
+	}
+	d.ErrorCode = x.Result.Code
+	kwMake(&d.Members, x.Members)
+	for i := range x.Members {
+		d.Members[i] = leavegroup.NewResponseMemberData()
+		if err := fill_Left_Members(&d.Members[i], x.Members[i], version); err != nil {
+			err.Path.Prepend("Members", i)
+			return err
+		}
+	}
+	return nil
+}
+
+func fill_Left_Members(d *leavegroup.ResponseMemberData, x *Leaver, version int16) *fastcodec.Error {
+	if x == nil {
+		return kwNilError("a struct")
+	}
+	d.MemberID = []byte(x.ID)
+	d.ErrorCode = x.Result.Code
 	return nil
 }
 

@@ -114,7 +114,7 @@ func (g *writer) smallStruct(f *smallFrame, s *slots.Struct, x string) bool {
 		}
 		f.needs = append(f.needs, ownField.ReplaceAllString(cond, x+"."))
 	}
-	for _, field := range s.Fields {
+	for _, field := range s.Wire {
 		cond := within("e.Version", field.Schema.Versions, f.versions)
 		if cond == "false" || field.Schema.IsTagged() {
 			continue

@@ -5,11 +5,11 @@ import (
 	"slices"
 )
 
-// MergeStructs makes one struct of two that never occur at the same version, if they are
+// mergeStructs makes one struct of two that never occur at the same version, if they are
 // elements of arrays with the same name and one has all fields of the other. (An
 // OffsetFetch response has topics up to version 7, and groups with the same topics
 // after that.) The generated types follow the merged structs.
-func (m *Message) MergeStructs() {
+func (m *Message) mergeStructs() {
 	for i, a := range m.Structs {
 		for _, b := range m.Structs[i+1:] {
 			if !mergeable(m, a, b) {
@@ -18,7 +18,7 @@ func (m *Message) MergeStructs() {
 			mergeFields(a, b)
 			holder(m, b).Struct = a
 			m.Structs = slices.DeleteFunc(m.Structs, func(s *Struct) bool { return s == b })
-			m.MergeStructs() // their parents may be mergeable now
+			m.mergeStructs() // their parents may be mergeable now
 			return
 		}
 	}

@@ -20,14 +20,10 @@ import (
 // producers up to version 3, and by brokers from version 4 on. It is Kafka's
 // AddPartitionsToTxnRequest, versions 0 to 5.
 //
-//	Transactions               []RequestTransaction  from version 4
-//	V3AndBelowTransactionalID  string                up to version 3
-//	V3AndBelowProducerID       int64                 up to version 3
-//	V3AndBelowProducerEpoch    int16                 up to version 3
-//	V3AndBelowTopics           []RequestTopic        up to version 3
+//	Transactions  []RequestTransaction  exactly one up to version 3
 type Request struct {
 	c view.Core
-	s [7]uint32
+	s [3]uint32
 }
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
@@ -53,48 +49,13 @@ func (m *Request) Parse(body []byte, version int16) error {
 // settings stay for the next Parse. Call no accessor until then.
 func (m *Request) Reset() { m.c.Reset() }
 
-// Transactions are the transactions, with their partitions. From version 4.
+// Transactions are the transactions, with their partitions. Exactly one up to version 3.
 func (m *Request) Transactions() RequestTransactions {
-	if m.c.Version < 4 {
-		return RequestTransactions{l: view.List{Base: view.EmptyBase}}
-	}
 	return RequestTransactions{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
-// V3AndBelowTransactionalID is the transactional.id of the producer. Up to version 3.
-func (m *Request) V3AndBelowTransactionalID() []byte {
-	if m.c.Version > 3 {
-		return view.Empty
-	}
-	return m.c.Bytes(m.s[2], m.s[3])
-}
-
-// V3AndBelowProducerID is the ID of the producer. Up to version 3.
-func (m *Request) V3AndBelowProducerID() int64 {
-	if m.c.Version > 3 {
-		return 0
-	}
-	return m.c.Int64(m.s[3])
-}
-
-// V3AndBelowProducerEpoch is the epoch of the producer. Up to version 3.
-func (m *Request) V3AndBelowProducerEpoch() int16 {
-	if m.c.Version > 3 {
-		return 0
-	}
-	return m.c.Int16(m.s[3] + 8)
-}
-
-// V3AndBelowTopics are the topics, with the partitions to add. Up to version 3.
-func (m *Request) V3AndBelowTopics() RequestTopics {
-	if m.c.Version > 3 {
-		return RequestTopics{l: view.List{Base: view.EmptyBase}}
-	}
-	return RequestTopics{view.Of(&m.c), view.List{N: m.s[4], Base: m.s[5]}}
-}
-
 // UnknownTags returns the tagged fields that the schema of this version lacks.
-func (m *Request) UnknownTags() fastcodec.Tags { return m.c.TagsSince(3, m.s[6], 0) }
+func (m *Request) UnknownTags() fastcodec.Tags { return m.c.TagsSince(3, m.s[2], 0) }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (m *Request) MessageName() string { return "AddPartitionsToTxnRequest" }
@@ -122,12 +83,12 @@ func (m *Request) SetStrict(strict bool) { m.c.Strict = strict }
 func (m *Request) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // RequestTransaction is a transaction, with the partitions to add or check. It is
-// Kafka's AddPartitionsToTxnTransaction, versions 4 to 5.
+// Kafka's AddPartitionsToTxnTransaction.
 //
 //	TransactionalID  string
 //	ProducerID       int64
 //	ProducerEpoch    int16
-//	VerifyOnly       bool
+//	VerifyOnly       bool            from version 4
 //	Topics           []RequestTopic
 type RequestTransaction struct {
 	m *view.Core
@@ -144,8 +105,13 @@ func (v RequestTransaction) ProducerID() int64 { return v.m.Int64(v.s[1]) }
 func (v RequestTransaction) ProducerEpoch() int16 { return v.m.Int16(v.s[1] + 8) }
 
 // VerifyOnly reports whether to check that the transaction contains the partitions,
-// instead of adding them.
-func (v RequestTransaction) VerifyOnly() bool { return v.m.Bool(v.s[1] + 10) }
+// instead of adding them. From version 4.
+func (v RequestTransaction) VerifyOnly() bool {
+	if v.m.Version < 4 {
+		return false
+	}
+	return v.m.Bool(v.s[1] + 10)
+}
 
 // Topics are the topics, with the partitions to add or check.
 func (v RequestTransaction) Topics() RequestTopics {
@@ -153,7 +119,7 @@ func (v RequestTransaction) Topics() RequestTopics {
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
-func (v RequestTransaction) UnknownTags() fastcodec.Tags { return v.m.Tags(v.s[4], 0) }
+func (v RequestTransaction) UnknownTags() fastcodec.Tags { return v.m.TagsSince(4, v.s[4], 0) }
 
 // RequestTransactions is an array of RequestTransaction.
 type RequestTransactions struct {
@@ -231,12 +197,8 @@ func (l RequestTopics) All() iter.Seq[RequestTopic] {
 	}
 }
 
-func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
+func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 	b, v, count, base := m.Body, m.Version, 0, uint32(0)
-	size1 := 10
-	if v >= 4 {
-		size1 = 0
-	}
 	off := 0
 	if v >= 4 {
 		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*14 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
@@ -257,71 +219,35 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 		s[0], s[1] = uint32(count), base
 	}
 	if v <= 3 {
-		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
-			s[2], off = uint32(off+1), off+int(b[off])
-			s[3] = uint32(off)
-		} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.CompactString, "V3AndBelowTransactionalId", -1); off < 0 {
+		count, base = 1, uint32(m.Next)
+		if m.Next+5 <= len(m.Index) {
+			m.Next += 5
+		} else if off, base = m.One(off, 5, "V3AndBelowTransactionalId", -1); off < 0 {
 			return -1
 		}
-	} else {
-		s[3] = uint32(off)
-	}
-	if off > len(b)-size1 {
-		return m.FailFixed(off, "V3AndBelowProducerId:8@3 V3AndBelowProducerEpoch:2@3", -1)
-	}
-	off += size1
-	if v <= 3 {
-		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
-			count, base = int(b[off])-1, uint32(m.Next)
-			m.Next += count * 4
-			off++
-		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
-			off, count, base = off+1, 0, view.EmptyBase
-		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "V3AndBelowTopics", -1); off < 0 {
+		if off = parseRequestTransactionBareFlexible(m, off, count, base); off < 0 {
 			return -1
 		}
-		if count > 0 {
-			m.Cost += int64(count) * max(88, view.LeastCost)
-			if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
-				return m.In("V3AndBelowTopics", -1)
-			}
-		}
-		s[4], s[5], s[6] = uint32(count), base, uint32(off)
+		s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	} else {
-		s[6] = uint32(off)
+		s[2] = uint32(off)
 	}
 	return m.Last(b, off)
 }
 
-func parseRequestLegacy(m *view.Core, s *[7]uint32) int {
-	b, count, base := m.Body, 0, uint32(0)
+func parseRequestLegacy(m *view.Core, s *[3]uint32) int {
+	count, base := 0, uint32(0)
 	off := 0
-	if off <= len(b)-2 && uint(view.Int16(b, off)) <= uint(len(b)-2-off) {
-		s[2], off = uint32(off+2), off+2+view.Int16(b, off)
-		s[3] = uint32(off)
-	} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.String16, "V3AndBelowTransactionalId", -1); off < 0 {
+	count, base = 1, uint32(m.Next)
+	if m.Next+5 <= len(m.Index) {
+		m.Next += 5
+	} else if off, base = m.One(off, 5, "V3AndBelowTransactionalId", -1); off < 0 {
 		return -1
 	}
-	if off > len(b)-10 {
-		return m.FailFixed(off, "V3AndBelowProducerId:8 V3AndBelowProducerEpoch:2", -1)
-	}
-	off += 10
-	if off <= len(b)-4 && uint(view.Int32(b, off))-1 < 1<<16 && view.Int32(b, off)*6 <= len(b)-4-off && m.Next+view.Int32(b, off)*4 <= len(m.Index) {
-		count, base = view.Int32(b, off), uint32(m.Next)
-		m.Next += count * 4
-		off += 4
-	} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
-		off, count, base = off+4, 0, view.EmptyBase
-	} else if off, count, base = m.Array(off, 4, 6, fault.Count32, "V3AndBelowTopics", -1); off < 0 {
+	if off = parseRequestTransactionBareLegacy(m, off, count, base); off < 0 {
 		return -1
 	}
-	if count > 0 {
-		m.Cost += int64(count) * max(88, view.LeastCost)
-		if off = parseRequestTopicLegacy(m, off, count, base); off < 0 {
-			return m.In("V3AndBelowTopics", -1)
-		}
-	}
-	s[4], s[5] = uint32(count), base
+	s[0], s[1] = uint32(count), base
 	return off
 }
 
@@ -361,6 +287,78 @@ func parseRequestTransactionFlexible(m *view.Core, off, n int, at uint32) int {
 		} else if off = m.SkipTags(off, i); off < 0 {
 			return -1
 		}
+		at += 5
+	}
+	return off
+}
+
+func parseRequestTransactionBareFlexible(m *view.Core, off, n int, at uint32) int {
+	b, count, base := m.Body, 0, uint32(0)
+	for i := range n {
+		s := (*[5]uint32)(m.Index[int(at) : int(at)+5])
+		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
+			s[0], off = uint32(off+1), off+int(b[off])
+			s[1] = uint32(off)
+		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "V3AndBelowTransactionalId", i); off < 0 {
+			return -1
+		}
+		if off > len(b)-10 {
+			return m.FailFixed(off, "V3AndBelowProducerId:8 V3AndBelowProducerEpoch:2", i)
+		}
+		off += 10
+		if uint(off) < uint(len(b)) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
+			count, base = int(b[off])-1, uint32(m.Next)
+			m.Next += count * 4
+			off++
+		} else if uint(off) < uint(len(b)) && uint32(b[off]) == view.EmptyBase {
+			off, count, base = off+1, 0, view.EmptyBase
+		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "V3AndBelowTopics", i); off < 0 {
+			return -1
+		}
+		if count > 0 {
+			m.Cost += int64(count) * max(88, view.LeastCost)
+			if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
+				return m.In("V3AndBelowTopics", i)
+			}
+			s = (*[5]uint32)(m.Index[int(at) : int(at)+5])
+		}
+		s[2], s[3], s[4] = uint32(count), base, uint32(off)
+		at += 5
+	}
+	return off
+}
+
+func parseRequestTransactionBareLegacy(m *view.Core, off, n int, at uint32) int {
+	b, count, base := m.Body, 0, uint32(0)
+	for i := range n {
+		s := (*[5]uint32)(m.Index[int(at) : int(at)+5])
+		if off <= len(b)-2 && uint(view.Int16(b, off)) <= uint(len(b)-2-off) {
+			s[0], off = uint32(off+2), off+2+view.Int16(b, off)
+			s[1] = uint32(off)
+		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.String16, "V3AndBelowTransactionalId", i); off < 0 {
+			return -1
+		}
+		if off > len(b)-10 {
+			return m.FailFixed(off, "V3AndBelowProducerId:8 V3AndBelowProducerEpoch:2", i)
+		}
+		off += 10
+		if off <= len(b)-4 && uint(view.Int32(b, off))-1 < 1<<16 && view.Int32(b, off)*6 <= len(b)-4-off && m.Next+view.Int32(b, off)*4 <= len(m.Index) {
+			count, base = view.Int32(b, off), uint32(m.Next)
+			m.Next += count * 4
+			off += 4
+		} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+			off, count, base = off+4, 0, view.EmptyBase
+		} else if off, count, base = m.Array(off, 4, 6, fault.Count32, "V3AndBelowTopics", i); off < 0 {
+			return -1
+		}
+		if count > 0 {
+			m.Cost += int64(count) * max(88, view.LeastCost)
+			if off = parseRequestTopicLegacy(m, off, count, base); off < 0 {
+				return m.In("V3AndBelowTopics", i)
+			}
+			s = (*[5]uint32)(m.Index[int(at) : int(at)+5])
+		}
+		s[2], s[3] = uint32(count), base
 		at += 5
 	}
 	return off

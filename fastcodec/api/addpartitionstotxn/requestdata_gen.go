@@ -13,16 +13,8 @@ import (
 
 // RequestData is a Request to write. Its zero value equals the result of NewRequestData.
 type RequestData struct {
-	// Transactions are the transactions, with their partitions. From version 4.
-	Transactions []RequestTransactionData `kafka:"Transactions 4+"`
-	// V3AndBelowTransactionalID is the transactional.id of the producer. Up to version 3.
-	V3AndBelowTransactionalID []byte `kafka:"V3AndBelowTransactionalId string 0-3"`
-	// V3AndBelowProducerID is the ID of the producer. Up to version 3.
-	V3AndBelowProducerID int64 `kafka:"V3AndBelowProducerId 0-3"`
-	// V3AndBelowProducerEpoch is the epoch of the producer. Up to version 3.
-	V3AndBelowProducerEpoch int16 `kafka:"V3AndBelowProducerEpoch 0-3"`
-	// V3AndBelowTopics are the topics, with the partitions to add. Up to version 3.
-	V3AndBelowTopics []RequestTopicData `kafka:"V3AndBelowTopics 0-3"`
+	// Transactions are the transactions, with their partitions. Exactly one up to version 3.
+	Transactions []RequestTransactionData `kafka:"Transactions one 0-3"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
@@ -42,12 +34,12 @@ type RequestTransactionData struct {
 	// ProducerEpoch is the epoch of the producer.
 	ProducerEpoch int16
 	// VerifyOnly reports whether to check that the transaction contains the partitions,
-	// instead of adding them.
-	VerifyOnly bool
+	// instead of adding them. From version 4.
+	VerifyOnly bool `kafka:"VerifyOnly 4+"`
 	// Topics are the topics, with the partitions to add or check.
 	Topics []RequestTopicData
 	// UnknownTags are tagged fields that the schema lacks.
-	UnknownTags []fastcodec.Tag
+	UnknownTags []fastcodec.Tag `kafka:"UnknownTags 4+"`
 }
 
 // NewRequestTransactionData returns a RequestTransactionData with Kafka's defaults.
@@ -90,11 +82,7 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 5 && !e.Failed {
 		dst := dst
-		if e.Version < 4 && len(x.Transactions) > 0 ||
-			e.Version > 3 && len(x.V3AndBelowTransactionalID) > 0 ||
-			e.Version > 3 && x.V3AndBelowProducerID != 0 ||
-			e.Version > 3 && x.V3AndBelowProducerEpoch != 0 ||
-			e.Version > 3 && len(x.V3AndBelowTopics) > 0 {
+		if e.Version < 4 && len(x.Transactions) != 1 {
 			e.Failed = true
 		}
 		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && e.Version >= 4 && len(x.Transactions) < 127 {
@@ -133,27 +121,42 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 				dst = e.Tags(dst, x.UnknownTags)
 			}
 		}
-		if f0, n := x.V3AndBelowTransactionalID, len(dst)+80; uint(n) <= uint(cap(dst)) && e.Version <= 2 && len(f0) <= 64 && len(x.V3AndBelowTopics) < 127 {
-			w := dst[len(dst):n:n]
-			binary.BigEndian.PutUint16(w[0:2], uint16(len(f0)))
-			encode.PutLong((*[64]byte)(w[2:66]), f0)
-			encode.PutShort((*[64]byte)(w[2:66]), f0)
-			o := 2 + len(f0)
-			binary.BigEndian.PutUint64(w[o:o+8], uint64(x.V3AndBelowProducerID))
-			binary.BigEndian.PutUint16(w[o+8:o+10], uint16(x.V3AndBelowProducerEpoch))
-			binary.BigEndian.PutUint32(w[o+10:o+14], uint32(len(x.V3AndBelowTopics)))
-			dst = dst[:len(dst)+o+14]
-		} else {
-			if e.Version <= 3 {
-				dst = e.String(dst, x.V3AndBelowTransactionalID, false)
-				dst = binary.BigEndian.AppendUint64(dst, uint64(x.V3AndBelowProducerID))
-				dst = binary.BigEndian.AppendUint16(dst, uint16(x.V3AndBelowProducerEpoch))
-				dst = e.Count(dst, len(x.V3AndBelowTopics))
-			}
-		}
 		if e.Version <= 3 {
-			if len(x.V3AndBelowTopics) > 0 {
-				dst = appendRequestTopics(dst, x.V3AndBelowTopics, e)
+			for i := range x.Transactions {
+				x := &x.Transactions[i]
+				if x.VerifyOnly ||
+					len(x.UnknownTags) > 0 {
+					e.Failed = true
+				}
+				if f0, n := x.TransactionalID, len(dst)+76; uint(n) <= uint(cap(dst)) && e.Version >= 3 && len(f0) <= 64 && len(x.Topics) < 127 {
+					w := dst[len(dst):n:n]
+					w[0] = byte(len(f0) + 1)
+					encode.PutLong((*[64]byte)(w[1:65]), f0)
+					encode.PutShort((*[64]byte)(w[1:65]), f0)
+					o := 1 + len(f0)
+					binary.BigEndian.PutUint64(w[o:o+8], uint64(x.ProducerID))
+					binary.BigEndian.PutUint16(w[o+8:o+10], uint16(x.ProducerEpoch))
+					w[o+10] = byte(len(x.Topics) + 1)
+					dst = dst[:len(dst)+o+11]
+				} else if f0, n := x.TransactionalID, len(dst)+80; uint(n) <= uint(cap(dst)) && e.Version <= 2 && len(f0) <= 64 && len(x.Topics) < 127 {
+					w := dst[len(dst):n:n]
+					binary.BigEndian.PutUint16(w[0:2], uint16(len(f0)))
+					encode.PutLong((*[64]byte)(w[2:66]), f0)
+					encode.PutShort((*[64]byte)(w[2:66]), f0)
+					o := 2 + len(f0)
+					binary.BigEndian.PutUint64(w[o:o+8], uint64(x.ProducerID))
+					binary.BigEndian.PutUint16(w[o+8:o+10], uint16(x.ProducerEpoch))
+					binary.BigEndian.PutUint32(w[o+10:o+14], uint32(len(x.Topics)))
+					dst = dst[:len(dst)+o+14]
+				} else {
+					dst = e.String(dst, x.TransactionalID, false)
+					dst = binary.BigEndian.AppendUint64(dst, uint64(x.ProducerID))
+					dst = binary.BigEndian.AppendUint16(dst, uint16(x.ProducerEpoch))
+					dst = e.Count(dst, len(x.Topics))
+				}
+				if len(x.Topics) > 0 {
+					dst = appendRequestTopics(dst, x.Topics, e)
+				}
 			}
 		}
 		dst = e.Tags(dst, x.UnknownTags)
@@ -225,7 +228,6 @@ type memoryRequest struct {
 	slabRequestTopic       encode.Slab[RequestTopicData]
 	slabInt32              encode.Slab[int32]
 	spareTransactions      encode.Slab[RequestTransactionData]
-	spareV3AndBelowTopics  encode.Slab[RequestTopicData]
 }
 
 //go:noinline
@@ -257,8 +259,8 @@ func (x *RequestData) resetMemory() *memoryRequest {
 // from. The arrays that x made are no longer valid; those of CopyTo and those that you
 // assigned are left alone.
 //
-// It keeps the memory of BorrowTo, and leaves room to append to Transactions and
-// V3AndBelowTopics. Appending to any other array allocates, unless you use arena.Append.
+// It keeps the memory of BorrowTo, and leaves room to append to Transactions. Appending
+// to any other array allocates, unless you use arena.Append.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
@@ -268,15 +270,11 @@ func (x *RequestData) Reset() {
 		mem = x.resetMemory()
 	}
 	oldTransactions := len(x.Transactions)
-	oldV3AndBelowTopics := len(x.V3AndBelowTopics)
 	kept := x.mem
 	*x = RequestData{}
 	x.mem = kept
 	if oldTransactions > 0 || mem.spareTransactions.Used != nil {
 		x.Transactions = encode.Room(&mem.spareTransactions, oldTransactions)
-	}
-	if oldV3AndBelowTopics > 0 || mem.spareV3AndBelowTopics.Used != nil {
-		x.V3AndBelowTopics = encode.Room(&mem.spareV3AndBelowTopics, oldV3AndBelowTopics)
 	}
 }
 
@@ -306,13 +304,6 @@ func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.Transactions = encode.Take(&mem.slabRequestTransaction, v.Transactions().Len())
 	for i := range d.Transactions {
 		d.Transactions[i].fill(v.Transactions().At(i), mem)
-	}
-	d.V3AndBelowTransactionalID = v.V3AndBelowTransactionalID()
-	d.V3AndBelowProducerID = v.V3AndBelowProducerID()
-	d.V3AndBelowProducerEpoch = v.V3AndBelowProducerEpoch()
-	d.V3AndBelowTopics = encode.Take(&mem.slabRequestTopic, v.V3AndBelowTopics().Len())
-	for i := range d.V3AndBelowTopics {
-		d.V3AndBelowTopics[i].fill(v.V3AndBelowTopics().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if v.c.MayHaveTags() {

@@ -19,12 +19,11 @@ import (
 // Request asks any broker for the coordinators of keys. It is Kafka's
 // FindCoordinatorRequest, versions 0 to 6.
 //
-//	Key              string    up to version 3
 //	KeyType          int8      from version 1
-//	CoordinatorKeys  []string  from version 4
+//	CoordinatorKeys  []string  exactly one up to version 3
 type Request struct {
 	c view.Core
-	s [5]uint32
+	s [4]uint32
 }
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
@@ -50,14 +49,6 @@ func (m *Request) Parse(body []byte, version int16) error {
 // settings stay for the next Parse. Call no accessor until then.
 func (m *Request) Reset() { m.c.Reset() }
 
-// Key is the group ID or transactional ID to find the coordinator of. Up to version 3.
-func (m *Request) Key() []byte {
-	if m.c.Version > 3 {
-		return view.Empty
-	}
-	return m.c.Bytes(m.s[0], m.s[1])
-}
-
 // KeyType is the type of the keys: 0 group IDs, 1 transactional IDs, 2 share partitions
 // (from version 6). From version 1. See the constants such as
 // [fastcodec.CoordinatorTransaction].
@@ -65,20 +56,15 @@ func (m *Request) KeyType() int8 {
 	if m.c.Version < 1 {
 		return 0
 	}
-	return m.c.Int8(m.s[1])
+	return m.c.Int8(m.s[2])
 }
 
 // CoordinatorKeys are the group IDs or transactional IDs to find the coordinators of;
-// GROUP:TOPICID:PARTITION for share partitions. From version 4.
-func (m *Request) CoordinatorKeys() fastcodec.Strings {
-	if m.c.Version < 4 {
-		return view.NoStrings
-	}
-	return m.c.Strings(m.s[2], m.s[3])
-}
+// GROUP:TOPICID:PARTITION for share partitions. Exactly one up to version 3.
+func (m *Request) CoordinatorKeys() fastcodec.Strings { return m.c.Strings(m.s[0], m.s[1]) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
-func (m *Request) UnknownTags() fastcodec.Tags { return m.c.TagsSince(3, m.s[4], 0) }
+func (m *Request) UnknownTags() fastcodec.Tags { return m.c.TagsSince(3, m.s[3], 0) }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (m *Request) MessageName() string { return "FindCoordinatorRequest" }
@@ -105,18 +91,22 @@ func (m *Request) SetStrict(strict bool) { m.c.Strict = strict }
 // default. See [fastcodec.Message] for the memory that n allows.
 func (m *Request) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
-func parseRequestFlexible(m *view.Core, s *[5]uint32) int {
+func parseRequestFlexible(m *view.Core, s *[4]uint32) int {
 	b, v, count, base := m.Body, m.Version, 0, uint32(0)
 	off := 0
 	if v <= 3 {
-		if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
-			s[0], off = uint32(off+1), off+int(b[off])
-			s[1] = uint32(off)
-		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "Key", -1); off < 0 {
+		count, base = 1, uint32(m.Next)
+		if m.Next+2 <= len(m.Index) {
+			m.Next += 2
+		} else if off, base = m.One(off, 2, "Key", -1); off < 0 {
 			return -1
 		}
+		if off = m.Span((*[2]uint32)(m.Index[base:]), off, fault.CompactString, "Key", -1); off < 0 {
+			return -1
+		}
+		s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	} else {
-		s[1] = uint32(off)
+		s[2] = uint32(off)
 	}
 	if off > len(b)-1 {
 		return m.FailFixed(off, "KeyType:1", -1)
@@ -138,26 +128,30 @@ func parseRequestFlexible(m *view.Core, s *[5]uint32) int {
 				return -1
 			}
 		}
-		s[2], s[3], s[4] = uint32(count), base, uint32(off)
+		s[0], s[1], s[3] = uint32(count), base, uint32(off)
 	} else {
-		s[4] = uint32(off)
+		s[3] = uint32(off)
 	}
 	return m.Last(b, off)
 }
 
-func parseRequestLegacy(m *view.Core, s *[5]uint32) int {
-	b, v := m.Body, m.Version
+func parseRequestLegacy(m *view.Core, s *[4]uint32) int {
+	b, v, count, base := m.Body, m.Version, 0, uint32(0)
 	size1 := 0
 	if v >= 1 {
 		size1 = 1
 	}
 	off := 0
-	if off <= len(b)-2 && uint(view.Int16(b, off)) <= uint(len(b)-2-off) {
-		s[0], off = uint32(off+2), off+2+view.Int16(b, off)
-		s[1] = uint32(off)
-	} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.String16, "Key", -1); off < 0 {
+	count, base = 1, uint32(m.Next)
+	if m.Next+2 <= len(m.Index) {
+		m.Next += 2
+	} else if off, base = m.One(off, 2, "Key", -1); off < 0 {
 		return -1
 	}
+	if off = m.Span((*[2]uint32)(m.Index[base:]), off, fault.String16, "Key", -1); off < 0 {
+		return -1
+	}
+	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	if off > len(b)-size1 {
 		return m.FailFixed(off, "KeyType:1@1+", -1)
 	}

@@ -12,15 +12,13 @@ import (
 
 // RequestData is a Request to write. Its zero value equals the result of NewRequestData.
 type RequestData struct {
-	// Key is the group ID or transactional ID to find the coordinator of. Up to version 3.
-	Key []byte `kafka:"Key string 0-3"`
 	// KeyType is the type of the keys: 0 group IDs, 1 transactional IDs, 2 share partitions
 	// (from version 6). From version 1. See the constants such as
 	// [fastcodec.CoordinatorTransaction].
 	KeyType int8 `kafka:"KeyType 1+"`
 	// CoordinatorKeys are the group IDs or transactional IDs to find the coordinators of;
-	// GROUP:TOPICID:PARTITION for share partitions. From version 4.
-	CoordinatorKeys [][]byte `kafka:"CoordinatorKeys string 4+"`
+	// GROUP:TOPICID:PARTITION for share partitions. Exactly one up to version 3.
+	CoordinatorKeys [][]byte `kafka:"CoordinatorKeys string one 0-3"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
@@ -53,13 +51,14 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 6 && !e.Failed {
 		dst := dst
-		if e.Version > 3 && len(x.Key) > 0 ||
-			e.Version < 1 && x.KeyType != 0 ||
-			e.Version < 4 && len(x.CoordinatorKeys) > 0 {
+		if e.Version < 1 && x.KeyType != 0 ||
+			e.Version < 4 && len(x.CoordinatorKeys) != 1 {
 			e.Failed = true
 		}
 		if e.Version <= 3 {
-			dst = e.String(dst, x.Key, false)
+			for _, s := range x.CoordinatorKeys {
+				dst = e.String(dst, s, false)
+			}
 		}
 		if e.Version >= 1 {
 			dst = append(dst, byte(x.KeyType))
@@ -157,7 +156,6 @@ func (m *Request) BorrowTo(d *RequestData) {
 }
 
 func (d *RequestData) fill(v *Request, mem *memoryRequest) {
-	d.Key = v.Key()
 	d.KeyType = v.KeyType()
 	d.CoordinatorKeys = [][]byte{}
 	if v := v.CoordinatorKeys(); v.Len() > 0 {

@@ -19,12 +19,11 @@ import (
 // Request tells the coordinator which members leave; sent by a member or an
 // administrator. It is Kafka's LeaveGroupRequest, versions 0 to 5.
 //
-//	GroupID   string
-//	MemberID  string           up to version 2
-//	Members   []RequestMember  from version 3
+//	GroupID  string
+//	Members  []RequestMember  exactly one up to version 2
 type Request struct {
 	c view.Core
-	s [7]uint32
+	s [5]uint32
 }
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
@@ -53,24 +52,13 @@ func (m *Request) Reset() { m.c.Reset() }
 // GroupID is the ID of the group (group.id).
 func (m *Request) GroupID() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
-// MemberID is the ID of the member that leaves. Up to version 2.
-func (m *Request) MemberID() []byte {
-	if m.c.Version > 2 {
-		return view.Empty
-	}
-	return m.c.Bytes(m.s[2], m.s[3])
-}
-
-// Members are the members that leave. From version 3.
+// Members are the members that leave. Exactly one up to version 2.
 func (m *Request) Members() RequestMembers {
-	if m.c.Version < 3 {
-		return RequestMembers{l: view.List{Base: view.EmptyBase}}
-	}
-	return RequestMembers{view.Of(&m.c), view.List{N: m.s[4], Base: m.s[5]}}
+	return RequestMembers{view.Of(&m.c), view.List{N: m.s[2], Base: m.s[3]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
-func (m *Request) UnknownTags() fastcodec.Tags { return m.c.TagsSince(4, m.s[6], 0) }
+func (m *Request) UnknownTags() fastcodec.Tags { return m.c.TagsSince(4, m.s[4], 0) }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (m *Request) MessageName() string { return "LeaveGroupRequest" }
@@ -97,10 +85,10 @@ func (m *Request) SetStrict(strict bool) { m.c.Strict = strict }
 // default. See [fastcodec.Message] for the memory that n allows.
 func (m *Request) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
-// RequestMember is a member that leaves. It is Kafka's MemberIdentity, versions 3 to 5.
+// RequestMember is a member that leaves. It is Kafka's MemberIdentity.
 //
 //	MemberID         string
-//	GroupInstanceID  string  can be null
+//	GroupInstanceID  string  from version 3, can be null
 //	Reason           string  version 5 only, can be null
 type RequestMember struct {
 	m *view.Core
@@ -112,8 +100,13 @@ type RequestMember struct {
 func (v RequestMember) MemberID() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
 // GroupInstanceID is the group.instance.id of a static member; null to identify the
-// member by MemberId alone.
-func (v RequestMember) GroupInstanceID() []byte { return v.m.Bytes(v.s[2], v.s[3]) }
+// member by MemberId alone. From version 3.
+func (v RequestMember) GroupInstanceID() []byte {
+	if v.m.Version < 3 {
+		return nil
+	}
+	return v.m.Bytes(v.s[2], v.s[3])
+}
 
 // Reason is the reason for leaving, for the broker's log; null if there is none. Version
 // 5 only.
@@ -155,7 +148,7 @@ func (l RequestMembers) All() iter.Seq[RequestMember] {
 	}
 }
 
-func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
+func parseRequestFlexible(m *view.Core, s *[5]uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
 	off := 0
 	if uint(off) < uint(len(b)) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
@@ -179,11 +172,11 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 			return m.In("Members", -1)
 		}
 	}
-	s[4], s[5], s[6] = uint32(count), base, uint32(off)
+	s[2], s[3], s[4] = uint32(count), base, uint32(off)
 	return m.Last(b, off)
 }
 
-func parseRequestLegacy(m *view.Core, s *[7]uint32) int {
+func parseRequestLegacy(m *view.Core, s *[5]uint32) int {
 	b, v, count, base := m.Body, m.Version, 0, uint32(0)
 	off := 0
 	if off <= len(b)-2 && uint(view.Int16(b, off)) <= uint(len(b)-2-off) {
@@ -193,12 +186,16 @@ func parseRequestLegacy(m *view.Core, s *[7]uint32) int {
 		return -1
 	}
 	if v <= 2 {
-		if off <= len(b)-2 && uint(view.Int16(b, off)) <= uint(len(b)-2-off) {
-			s[2], off = uint32(off+2), off+2+view.Int16(b, off)
-			s[3] = uint32(off)
-		} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.String16, "MemberId", -1); off < 0 {
+		count, base = 1, uint32(m.Next)
+		if m.Next+6 <= len(m.Index) {
+			m.Next += 6
+		} else if off, base = m.One(off, 6, "MemberId", -1); off < 0 {
 			return -1
 		}
+		if off = parseRequestMemberBareLegacy(m, off, count, base); off < 0 {
+			return -1
+		}
+		s[2], s[3] = uint32(count), base
 	}
 	if v >= 3 {
 		if off <= len(b)-4 && uint(view.Int32(b, off))-1 < 1<<16 && view.Int32(b, off)*4 <= len(b)-4-off && m.Next+view.Int32(b, off)*6 <= len(m.Index) {
@@ -216,7 +213,7 @@ func parseRequestLegacy(m *view.Core, s *[7]uint32) int {
 				return m.In("Members", -1)
 			}
 		}
-		s[4], s[5] = uint32(count), base
+		s[2], s[3] = uint32(count), base
 	}
 	return off
 }
@@ -280,6 +277,21 @@ func parseRequestMemberLegacy(m *view.Core, off, n int, at uint32) int {
 			s[2], off = uint32(off+2), off+2+view.Int16(b, off)
 			s[3] = uint32(off)
 		} else if off = m.Span((*[2]uint32)(s[2:4]), off, fault.String16Nullable, "GroupInstanceId", i); off < 0 {
+			return -1
+		}
+		at += 6
+	}
+	return off
+}
+
+func parseRequestMemberBareLegacy(m *view.Core, off, n int, at uint32) int {
+	b := m.Body
+	for i := range n {
+		s := (*[6]uint32)(m.Index[int(at) : int(at)+6])
+		if off <= len(b)-2 && uint(view.Int16(b, off)) <= uint(len(b)-2-off) {
+			s[0], off = uint32(off+2), off+2+view.Int16(b, off)
+			s[1] = uint32(off)
+		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.String16, "MemberId", i); off < 0 {
 			return -1
 		}
 		at += 6

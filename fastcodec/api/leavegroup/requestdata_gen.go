@@ -15,10 +15,8 @@ import (
 type RequestData struct {
 	// GroupID is the ID of the group (group.id).
 	GroupID []byte `kafka:"GroupId string"`
-	// MemberID is the ID of the member that leaves. Up to version 2.
-	MemberID []byte `kafka:"MemberId string 0-2"`
-	// Members are the members that leave. From version 3.
-	Members []RequestMemberData `kafka:"Members 3+"`
+	// Members are the members that leave. Exactly one up to version 2.
+	Members []RequestMemberData `kafka:"Members one 0-2"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
@@ -35,13 +33,13 @@ type RequestMemberData struct {
 	// group.instance.id.
 	MemberID []byte `kafka:"MemberId string"`
 	// GroupInstanceID is the group.instance.id of a static member; null to identify the
-	// member by MemberId alone.
-	GroupInstanceID []byte `kafka:"GroupInstanceId string null = null"`
+	// member by MemberId alone. From version 3.
+	GroupInstanceID []byte `kafka:"GroupInstanceId string 3+ null = null"`
 	// Reason is the reason for leaving, for the broker's log; null if there is none. Version
 	// 5 only.
 	Reason []byte `kafka:"Reason string 5+ null = null ignorable"`
 	// UnknownTags are tagged fields that the schema lacks.
-	UnknownTags []fastcodec.Tag
+	UnknownTags []fastcodec.Tag `kafka:"UnknownTags 3+"`
 }
 
 // NewRequestMemberData returns a RequestMemberData with Kafka's defaults.
@@ -70,31 +68,45 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 5 && !e.Failed {
 		dst := dst
-		if e.Version > 2 && len(x.MemberID) > 0 ||
-			e.Version < 3 && len(x.Members) > 0 {
+		if e.Version < 3 && len(x.Members) != 1 {
 			e.Failed = true
 		}
-		if f0, n := x.GroupID, len(dst)+66; uint(n) <= uint(cap(dst)) && e.Version >= 4 && len(f0) <= 64 && len(x.Members) < 127 {
+		if f0, n := x.GroupID, len(dst)+65; uint(n) <= uint(cap(dst)) && e.Version >= 4 && len(f0) <= 64 {
 			w := dst[len(dst):n:n]
 			w[0] = byte(len(f0) + 1)
 			encode.PutLong((*[64]byte)(w[1:65]), f0)
 			encode.PutShort((*[64]byte)(w[1:65]), f0)
 			o := 1 + len(f0)
-			w[o] = byte(len(x.Members) + 1)
-			dst = dst[:len(dst)+o+1]
-		} else if f0, n := x.GroupID, len(dst)+70; uint(n) <= uint(cap(dst)) && e.Version == 3 && len(f0) <= 64 && len(x.Members) < 127 {
+			dst = dst[:len(dst)+o]
+		} else if f0, n := x.GroupID, len(dst)+66; uint(n) <= uint(cap(dst)) && e.Version == 3 && len(f0) <= 64 {
 			w := dst[len(dst):n:n]
 			binary.BigEndian.PutUint16(w[0:2], uint16(len(f0)))
 			encode.PutLong((*[64]byte)(w[2:66]), f0)
 			encode.PutShort((*[64]byte)(w[2:66]), f0)
 			o := 2 + len(f0)
-			binary.BigEndian.PutUint32(w[o:o+4], uint32(len(x.Members)))
-			dst = dst[:len(dst)+o+4]
+			dst = dst[:len(dst)+o]
 		} else {
 			dst = e.String(dst, x.GroupID, false)
-			if e.Version <= 2 {
+		}
+		if e.Version <= 2 {
+			for i := range x.Members {
+				x := &x.Members[i]
+				if x.GroupInstanceID != nil ||
+					len(x.UnknownTags) > 0 {
+					e.Failed = true
+				}
 				dst = e.String(dst, x.MemberID, false)
 			}
+		}
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && e.Version >= 4 && len(x.Members) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(len(x.Members) + 1)
+			dst = dst[:len(dst)+1]
+		} else if n := len(dst) + 4; uint(n) <= uint(cap(dst)) && e.Version == 3 && len(x.Members) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Members)))
+			dst = dst[:len(dst)+4]
+		} else {
 			if e.Version >= 3 {
 				dst = e.Count(dst, len(x.Members))
 			}
@@ -244,7 +256,6 @@ func (m *Request) BorrowTo(d *RequestData) {
 
 func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.GroupID = v.GroupID()
-	d.MemberID = v.MemberID()
 	d.Members = encode.Take(&mem.slabRequestMember, v.Members().Len())
 	for i := range d.Members {
 		d.Members[i].fill(v.Members().At(i), mem)

@@ -63,7 +63,8 @@ func (m *Response) ErrorCode() fastcodec.ErrorCode {
 	return m.c.ErrorCode(d)
 }
 
-// Members are the members, with their results. From version 3.
+// Members are the members, with their results. From version 3. Earlier versions report
+// the only element's error as that of the message.
 func (m *Response) Members() ResponseMembers {
 	if m.c.Version < 3 {
 		return ResponseMembers{l: view.List{Base: view.EmptyBase}}

@@ -19,8 +19,10 @@ type ResponseData struct {
 	ThrottleTimeMs int32 `kafka:"ThrottleTimeMs 1+ ignorable"`
 	// ErrorCode is the error, or 0; from version 3 on, check each member's ErrorCode too.
 	ErrorCode fastcodec.ErrorCode
-	// Members are the members, with their results. From version 3.
-	Members []ResponseMemberData `kafka:"Members 3+"`
+	// Members are the members, with their results. From version 3. Earlier versions take at
+	// most one element, and write its error as that of the message, unless the message has
+	// its own.
+	Members []ResponseMemberData `kafka:"Members 3+ ignorable at-most-one 0-2"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
@@ -71,26 +73,26 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 5 && !e.Failed {
 		dst := dst
-		if e.Version < 3 && len(x.Members) > 0 {
+		if e.Version < 3 && len(x.Members) > 1 {
 			e.Failed = true
 		}
 		if n := len(dst) + 7; uint(n) <= uint(cap(dst)) && e.Version >= 4 && len(x.Members) < 127 {
 			w := dst[len(dst):n:n]
 			binary.BigEndian.PutUint32(w[0:4], uint32(x.ThrottleTimeMs))
-			binary.BigEndian.PutUint16(w[4:6], uint16(x.ErrorCode))
+			binary.BigEndian.PutUint16(w[4:6], uint16(x.foldedErrorCode(e.Version)))
 			w[6] = byte(len(x.Members) + 1)
 			dst = dst[:len(dst)+7]
 		} else if n := len(dst) + 10; uint(n) <= uint(cap(dst)) && e.Version == 3 && len(x.Members) < 127 {
 			w := dst[len(dst):n:n]
 			binary.BigEndian.PutUint32(w[0:4], uint32(x.ThrottleTimeMs))
-			binary.BigEndian.PutUint16(w[4:6], uint16(x.ErrorCode))
+			binary.BigEndian.PutUint16(w[4:6], uint16(x.foldedErrorCode(e.Version)))
 			binary.BigEndian.PutUint32(w[6:10], uint32(len(x.Members)))
 			dst = dst[:len(dst)+10]
 		} else {
 			if e.Version >= 1 {
 				dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
 			}
-			dst = binary.BigEndian.AppendUint16(dst, uint16(x.ErrorCode))
+			dst = binary.BigEndian.AppendUint16(dst, uint16(x.foldedErrorCode(e.Version)))
 			if e.Version >= 3 {
 				dst = e.Count(dst, len(x.Members))
 			}
@@ -165,6 +167,13 @@ func (x *ResponseMemberData) append(dst []byte, e *encode.Encoder) []byte {
 	dst = binary.BigEndian.AppendUint16(dst, uint16(x.ErrorCode))
 	dst = e.Tags(dst, x.UnknownTags)
 	return dst
+}
+
+func (x *ResponseData) foldedErrorCode(version int16) fastcodec.ErrorCode {
+	if version < 3 && x.ErrorCode == 0 && len(x.Members) > 0 {
+		return x.Members[0].ErrorCode
+	}
+	return x.ErrorCode
 }
 
 type memoryResponse struct {

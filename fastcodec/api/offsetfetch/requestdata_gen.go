@@ -12,16 +12,10 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// RequestData is a Request to write. Its zero value lacks the Topics that NewRequestData
-// sets.
+// RequestData is a Request to write. Its zero value equals the result of NewRequestData.
 type RequestData struct {
-	// GroupID is the group to read the offsets of. Up to version 7.
-	GroupID []byte `kafka:"GroupId string 0-7"`
-	// Topics are the topics, with the partitions to return; null for all that have an offset
-	// and that the client may describe. Up to version 7, can be null from version 2.
-	Topics []RequestTopicData `kafka:"Topics 0-7 null 2-7 spare null kept Topics twin Groups not-nil 0-1"`
-	// Groups are the groups to read the offsets of. From version 8.
-	Groups []RequestGroupData `kafka:"Groups 8+"`
+	// Groups are the groups to read the offsets of. Exactly one up to version 7.
+	Groups []RequestGroupData `kafka:"Groups one 0-7"`
 	// RequireStable reports whether to return an error while a transaction is about to
 	// change an offset, instead of the old offset. From version 7.
 	RequireStable bool `kafka:"RequireStable 7+"`
@@ -31,9 +25,8 @@ type RequestData struct {
 	mem []memoryRequest // see encode.Hidden
 }
 
-// NewRequestData returns a RequestData with Kafka's defaults. Topics is empty, which
-// selects none; nil selects all. Nil needs versions 2 to 7.
-func NewRequestData() RequestData { return RequestData{Topics: []RequestTopicData{}} }
+// NewRequestData returns a RequestData with Kafka's defaults.
+func NewRequestData() RequestData { return RequestData{} }
 
 // RequestTopicData is a RequestTopic to write. Its zero value equals the result of
 // NewRequestTopicData.
@@ -65,14 +58,14 @@ type RequestGroupData struct {
 	// named. From version 9, default -1.
 	MemberEpoch int32 `kafka:"MemberEpoch 9+ = -1 ignorable"`
 	// Topics are the topics, with the partitions to return; null for all that have an offset
-	// and that the client may describe.
-	Topics []RequestTopicData `kafka:"Topics null"`
+	// and that the client may describe. Can be null from version 2.
+	Topics []RequestTopicData `kafka:"Topics null 2+ not-nil 0-1"`
 	// UnknownTags are tagged fields that the schema lacks.
-	UnknownTags []fastcodec.Tag
+	UnknownTags []fastcodec.Tag `kafka:"UnknownTags 8+"`
 }
 
 // NewRequestGroupData returns a RequestGroupData with Kafka's defaults. Topics is empty,
-// which selects none; nil selects all.
+// which selects none; nil selects all. Nil needs versions 2 to 10.
 func NewRequestGroupData() RequestGroupData {
 	return RequestGroupData{
 		MemberEpoch: -1,
@@ -103,31 +96,40 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 10 && !e.Failed {
 		dst := dst
-		if e.Version > 7 && len(x.GroupID) > 0 ||
-			e.Version > 7 && len(x.Topics) > 0 ||
-			e.Version < 8 && len(x.Groups) > 0 ||
-			e.Version < 7 && x.RequireStable ||
-			e.Version <= 1 && x.Topics == nil ||
-			e.Version > 7 && (x.Topics == nil || len(x.Topics) > 0) && !(len(x.Groups) > 0) {
+		if e.Version < 7 && x.RequireStable ||
+			e.Version < 8 && len(x.Groups) != 1 {
 			e.Failed = true
 		}
-		if f0, n := x.GroupID, len(dst)+70; uint(n) <= uint(cap(dst)) && e.Version <= 5 && len(f0) <= 64 && len(x.Topics) < 127 {
-			w := dst[len(dst):n:n]
-			binary.BigEndian.PutUint16(w[0:2], uint16(len(f0)))
-			encode.PutLong((*[64]byte)(w[2:66]), f0)
-			encode.PutShort((*[64]byte)(w[2:66]), f0)
-			o := 2 + len(f0)
-			binary.BigEndian.PutUint32(w[o:o+4], uint32(encode.Len(x.Topics, e.Version >= 2)))
-			dst = dst[:len(dst)+o+4]
-		} else {
-			if e.Version <= 7 {
-				dst = e.String(dst, x.GroupID, false)
-				dst = e.Count(dst, encode.Len(x.Topics, e.Version >= 2))
-			}
-		}
 		if e.Version <= 7 {
-			if len(x.Topics) > 0 {
-				dst = appendRequestTopics(dst, x.Topics, e)
+			for i := range x.Groups {
+				x := &x.Groups[i]
+				if e.Version <= 1 && x.Topics == nil ||
+					len(x.UnknownTags) > 0 {
+					e.Failed = true
+				}
+				if f0, n := x.GroupID, len(dst)+66; uint(n) <= uint(cap(dst)) && e.Version >= 6 && len(f0) <= 64 && len(x.Topics) < 127 {
+					w := dst[len(dst):n:n]
+					w[0] = byte(len(f0) + 1)
+					encode.PutLong((*[64]byte)(w[1:65]), f0)
+					encode.PutShort((*[64]byte)(w[1:65]), f0)
+					o := 1 + len(f0)
+					w[o] = byte(encode.Len(x.Topics, true) + 1)
+					dst = dst[:len(dst)+o+1]
+				} else if f0, n := x.GroupID, len(dst)+70; uint(n) <= uint(cap(dst)) && e.Version <= 5 && len(f0) <= 64 && len(x.Topics) < 127 {
+					w := dst[len(dst):n:n]
+					binary.BigEndian.PutUint16(w[0:2], uint16(len(f0)))
+					encode.PutLong((*[64]byte)(w[2:66]), f0)
+					encode.PutShort((*[64]byte)(w[2:66]), f0)
+					o := 2 + len(f0)
+					binary.BigEndian.PutUint32(w[o:o+4], uint32(encode.Len(x.Topics, e.Version >= 2)))
+					dst = dst[:len(dst)+o+4]
+				} else {
+					dst = e.String(dst, x.GroupID, false)
+					dst = e.Count(dst, encode.Len(x.Topics, e.Version >= 2))
+				}
+				if len(x.Topics) > 0 {
+					dst = appendRequestTopics(dst, x.Topics, e)
+				}
 			}
 		}
 		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && e.Version >= 8 && len(x.Groups) < 127 {
@@ -244,10 +246,9 @@ func (x *RequestTopicData) append(dst []byte, e *encode.Encoder) []byte {
 type memoryRequest struct {
 	owner            *RequestData // a copy of the struct gets its own memory
 	common           encode.Memory
-	slabRequestTopic encode.Slab[RequestTopicData]
 	slabRequestGroup encode.Slab[RequestGroupData]
 	slabInt32        encode.Slab[int32]
-	spareTopics      encode.Slab[RequestTopicData]
+	slabRequestTopic encode.Slab[RequestTopicData]
 	spareGroups      encode.Slab[RequestGroupData]
 }
 
@@ -259,11 +260,6 @@ func (x *RequestData) resetMemory() *memoryRequest {
 		mem = encode.Hidden(x.mem)
 	}
 	mem.common.Reset()
-	clear(mem.slabRequestTopic.Used)
-	if mem.slabRequestTopic.Large != nil {
-		encode.Park(&mem.slabRequestTopic, &mem.common)
-	}
-	mem.slabRequestTopic.Used = mem.slabRequestTopic.Used[:0]
 	clear(mem.slabRequestGroup.Used)
 	if mem.slabRequestGroup.Large != nil {
 		encode.Park(&mem.slabRequestGroup, &mem.common)
@@ -273,6 +269,11 @@ func (x *RequestData) resetMemory() *memoryRequest {
 		encode.Park(&mem.slabInt32, &mem.common)
 	}
 	mem.slabInt32.Used = mem.slabInt32.Used[:0]
+	clear(mem.slabRequestTopic.Used)
+	if mem.slabRequestTopic.Large != nil {
+		encode.Park(&mem.slabRequestTopic, &mem.common)
+	}
+	mem.slabRequestTopic.Used = mem.slabRequestTopic.Used[:0]
 	return mem
 }
 
@@ -280,8 +281,8 @@ func (x *RequestData) resetMemory() *memoryRequest {
 // from. The arrays that x made are no longer valid; those of CopyTo and those that you
 // assigned are left alone.
 //
-// It keeps the memory of BorrowTo, and leaves room to append to Topics and Groups.
-// Appending to any other array allocates, unless you use arena.Append.
+// It keeps the memory of BorrowTo, and leaves room to append to Groups. Appending to any
+// other array allocates, unless you use arena.Append.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
@@ -290,15 +291,10 @@ func (x *RequestData) Reset() {
 	if mem == nil || mem.owner != x || mem.common.Parsed {
 		mem = x.resetMemory()
 	}
-	oldTopics := len(x.Topics)
 	oldGroups := len(x.Groups)
 	kept := x.mem
 	*x = RequestData{}
-	x.Topics = []RequestTopicData{}
 	x.mem = kept
-	if oldTopics > 0 || mem.spareTopics.Used != nil {
-		x.Topics = encode.Room(&mem.spareTopics, oldTopics)
-	}
 	if oldGroups > 0 || mem.spareGroups.Used != nil {
 		x.Groups = encode.Room(&mem.spareGroups, oldGroups)
 	}
@@ -330,15 +326,6 @@ func (m *Request) BorrowTo(d *RequestData) {
 }
 
 func (d *RequestData) fill(v *Request, mem *memoryRequest) {
-	d.GroupID = v.GroupID()
-	d.Topics = nil
-	if v := v.Topics(); !v.IsNull() {
-		all := encode.Take(&mem.slabRequestTopic, v.Len())
-		for i := range all {
-			all[i].fill(v.At(i), mem)
-		}
-		d.Topics = all
-	}
 	d.Groups = encode.Take(&mem.slabRequestGroup, v.Groups().Len())
 	for i := range d.Groups {
 		d.Groups[i].fill(v.Groups().At(i), mem)

@@ -123,8 +123,8 @@ func (v RequestFeatureUpdate) AllowDowngrade() bool {
 	return v.m.Bool(v.s[1] + 2)
 }
 
-// UpgradeType is the kind of change: 1 upgrade, 2 safe downgrade, 3 downgrade that may
-// lose metadata; for metadata.version, Kafka 4.4 treats 3 like 2. From version 1,
+// UpgradeType is the change: 1 upgrade, 2 safe downgrade, 3 lossy downgrade (like 2 for
+// metadata.version); at version 0 it is 1, even with AllowDowngrade. From version 1,
 // default 1.
 func (v RequestFeatureUpdate) UpgradeType() int8 {
 	if v.m.Version < 1 {
