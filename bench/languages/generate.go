@@ -171,12 +171,25 @@ func generateView(m message) (string, []reflect.Type) {
 		c = all.Response(m.key)
 	}
 	view, data := reflect.TypeOf(c.View).Elem(), reflect.TypeOf(c.Data).Elem()
+	newest, err := schema.ByName(m.Name) // a copy, since the other codecs have the shapes of the wire
+	if err == nil {
+		err = newest.Reshape()
+	}
+	if err != nil {
+		panic(err)
+	}
+	m.Message = newest
 	fields := goFields{}
 	if !fields.match(m.Root, data, m.version) {
 		panic(fmt.Sprintf("%s lacks fields of %s", data, m.name()))
 	}
 	d := viewDialect
-	d.field = func(f *schema.Field) string { return "%s." + fields[f].Name + "()" }
+	d.field = func(f *schema.Field) string {
+		if f.Echo {
+			return "echo(%s." + fields[f].Name + "())"
+		}
+		return "%s." + fields[f].Name + "()"
+	}
 	return goReader("view", m, view, d) + fmt.Sprintf(`
 func init() {
 	add("kafkawire", %q, func(b []byte) job {

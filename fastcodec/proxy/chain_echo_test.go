@@ -163,7 +163,7 @@ func TestEditByGroupCoversEveryVersion(t *testing.T) {
 		})
 	})
 	c := newTrial(t, newProxy(t, Options{Handler: h}))
-	isTopic := func(n layout.Name) bool { return n.Entity&(layout.EntityTopic|layout.EntityTopicID) != 0 }
+	isTopic := func(n layout.Name) bool { return n.Entity == layout.EntityTopic || n.Entity == layout.EntityTopicID }
 	for version := int16(0); fastcodec.OffsetFetch.HasVersion(version); version++ {
 		for group, want := range map[string]bool{"guest": false, "staff": true} {
 			names := c.ask(fastcodec.OffsetFetch, version, echoed[fastcodec.OffsetFetch]([]byte(group))).names()

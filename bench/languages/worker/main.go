@@ -192,3 +192,6 @@ func must(err error) {
 		panic(err)
 	}
 }
+
+// echo returns the name from an accessor that also reports whether the version has it.
+func echo(name []byte, _ bool) []byte { return name }
