@@ -21,6 +21,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/heartbeat"
 	"github.com/kafkawire/kafkawire/fastcodec/api/joingroup"
+	"github.com/kafkawire/kafkawire/fastcodec/api/leavegroup"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/fastcodec/api/sharefetch"
@@ -40,6 +41,7 @@ func question(id int32) []byte     { return request(id, 1, new(heartbeat.NewRequ
 func fetching(id int32) []byte     { return request(id, 4, new(fetch.NewRequestData())) }
 func sharing(id int32) []byte      { return request(id, 1, new(sharefetch.NewRequestData())) }
 func joining(id int32) []byte      { return request(id, 2, new(joingroup.NewRequestData())) }
+func leaving(id int32) []byte      { return request(id, 4, new(leavegroup.NewRequestData())) }
 func syncing(id int32) []byte      { return request(id, 1, new(syncgroup.NewRequestData())) }
 func orders(id, acks int32) []byte { return ordersOf(id, acks, 100) }
 
