@@ -48,8 +48,7 @@ func (r *linkRun) checkStop(direct *linkRun) {
 // checkNoLossOrRepeat checks each Produce request. A client repeats those that get no response, unless they have acks 0.
 func (r *linkRun) checkNoLossOrRepeat() {
 	for id, s := range r.steps {
-		hasID := func(f frameSum) bool { return f.id == int32(id) }
-		stored, answered := slices.ContainsFunc(r.handled, hasID), slices.ContainsFunc(r.responses, hasID)
+		stored, answered := countOf(r.handled, id) > s.copies, countOf(r.responses, id) > 0
 		switch {
 		case s.key != fastcodec.Produce:
 		case s.acks == 0 && id < r.sent && !stored:
@@ -58,6 +57,16 @@ func (r *linkRun) checkNoLossOrRepeat() {
 			r.fault("Produce %d with acks %d is stored, but not answered", id, s.acks)
 		}
 	}
+}
+
+// countOf returns the number of frames with a correlation id.
+func countOf(frames []frameSum, id int) (n int) {
+	for _, f := range frames {
+		if int(f.id) == id {
+			n++
+		}
+	}
+	return n
 }
 
 // isPartOf reports whether all has the elements of some, in their order.
