@@ -41,7 +41,7 @@ type feed struct {
 	perSecond int
 	busy      atomic.Bool // divides the same records among more writes
 
-	sent int // valid after stop
+	sent atomic.Int64 // the number of records so far
 	// stop ends the feed, and waits until the producer has sent the rest. It may be called again.
 	stop func() error
 	kill func() // ends the producer at once
@@ -90,8 +90,7 @@ func (f *feed) write(ctx context.Context, w io.Writer) error {
 		}
 		lines = lines[:0]
 		for range f.perSecond / int(time.Second/every) {
-			lines = fmt.Appendf(lines, "%d:%s\n", f.sent, value)
-			f.sent++
+			lines = fmt.Appendf(lines, "%d:%s\n", f.sent.Add(1)-1, value)
 		}
 		if _, err := w.Write(lines); err != nil {
 			return err

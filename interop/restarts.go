@@ -24,6 +24,11 @@ const (
 	restartsPort      = 25100 // each way has ten ports
 	recordsPerRestart = 30_000
 	recordsPerSecond  = 5_000
+
+	// With acks 0, franz-go reads only for the first 40 s of a connection. After that it doesn't notice a stop,
+	// which resets it 10 s later, and fails with the message stillSending.
+	deafStopLeast = (40 + 10) * time.Second
+	stillSending  = "their producer went on sending"
 )
 
 // A restartRun is one program with one version of TLS, and its producers.
@@ -38,7 +43,13 @@ type restartRun struct {
 	results []tally  // by feed
 	stops   []time.Duration
 	unclean []error // of stops; the run goes on, to show what they have lost
+
+	started time.Time  // when the program was last started; no connection is older
+	deaf    []keyRange // what franz-go with acks 0 had under way during each stop that it couldn't notice
 }
+
+// A keyRange has the keys from first up to, but not including, end.
+type keyRange struct{ first, end int64 }
 
 // A tally compares a topic with the records that were sent to it.
 type tally struct {
@@ -112,6 +123,7 @@ func (r *restartRun) run(x *interop) error {
 	if err := createTopics(x.ctx, direct, 1, 1, r.topics...); err != nil {
 		return err
 	}
+	r.started = time.Now()
 	if err := program.start(filepath.Join(x.dir, "restarts-"+r.name()+".log")); err != nil {
 		return err
 	}
@@ -159,15 +171,40 @@ func (r *restartRun) restart(ctx context.Context, direct *kadm.Client, program *
 	r.setBusy(true)
 	defer r.setBusy(false)
 	time.Sleep(calmEvery) // until all feeds have noticed
+	stored, err := sizes(ctx, direct, r.topics)
+	if err != nil {
+		return err
+	}
 	if err := r.awaitFlow(ctx, direct, 50*time.Millisecond, least); err != nil {
 		return err
 	}
 	took, err := program.stop()
-	if err != nil {
+	switch f := r.deafFeed(program); {
+	case err != nil && f != nil:
+		r.deaf = append(r.deaf, keyRange{stored[f.topic], f.sent.Load()})
+	case err != nil:
 		r.unclean = append(r.unclean, fmt.Errorf("stop %d: %w\nend of the log:\n%s", len(r.stops)+1, err, program.logged()))
 	}
 	r.stops = append(r.stops, took)
+	r.started = time.Now()
 	return program.start(program.log)
+}
+
+func (f *feed) goesDeaf() bool { return f.client == "franz" && f.acks == 0 }
+
+// deafFeed returns the feed whose old connection explains the last words of a program that has just stopped, or nil.
+func (r *restartRun) deafFeed(program *forwarder) *feed {
+	i := slices.IndexFunc(r.feeds, (*feed).goesDeaf)
+	lines := strings.Split(strings.TrimSpace(program.logged()), "\n")
+	if i < 0 || time.Since(r.started) < deafStopLeast || !strings.Contains(lines[len(lines)-1], stillSending) {
+		return nil
+	}
+	return r.feeds[i]
+}
+
+// mustStore reports whether the record with a key must not be lost. That holds unless a stop has reported its loss.
+func (r *restartRun) mustStore(f *feed, key int) bool {
+	return !f.goesDeaf() || !slices.ContainsFunc(r.deaf, func(k keyRange) bool { return k.first <= int64(key) && int64(key) < k.end })
 }
 
 func (r *restartRun) setBusy(busy bool) {
@@ -210,7 +247,7 @@ func (x *interop) tally(direct *kadm.Client, f *feed) (t tally, err error) {
 		return t, err
 	}
 	defer c.Close()
-	seen := make([]bool, f.sent)
+	seen := make([]bool, f.sent.Load())
 	for read := int64(0); read < stored[f.topic]; {
 		fetches := c.PollFetches(ctx)
 		if err := fetches.Err(); err != nil {
@@ -218,7 +255,7 @@ func (x *interop) tally(direct *kadm.Client, f *feed) (t tally, err error) {
 		}
 		for record := range fetches.RecordsAll() {
 			key, err := strconv.Atoi(string(record.Key))
-			if err != nil || key < 0 || key >= f.sent {
+			if err != nil || key < 0 || key >= len(seen) {
 				return t, fmt.Errorf("the key %q at offset %d was never sent", record.Key, record.Offset)
 			}
 			if seen[key] {
@@ -237,6 +274,7 @@ func (x *interop) tally(direct *kadm.Client, f *feed) (t tally, err error) {
 }
 
 // print prints the results, and reports whether each record was stored once and each stop was clean.
+// The one exception is franz-go with acks 0 on an old connection.
 func (r *restartRun) print() (passed bool) {
 	w := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	defer w.Flush()
@@ -246,12 +284,15 @@ func (r *restartRun) print() (passed bool) {
 		stops[0].Seconds(), stops[len(stops)-1].Seconds(), stops[len(stops)/2].Seconds())
 	for i, f := range r.feeds {
 		t := r.results[i]
-		fmt.Fprintf(w, "\t%s\tacks %d\tsent %d\tlost %s\trepeated %s", f.client, f.acks, f.sent, describeKeys(t.lost), describeKeys(t.repeated))
-		if len(t.lost) > 0 || len(t.repeated) > 0 {
+		fmt.Fprintf(w, "\t%s\tacks %d\tsent %d\tlost %s\trepeated %s", f.client, f.acks, f.sent.Load(), describeKeys(t.lost), describeKeys(t.repeated))
+		if slices.ContainsFunc(t.lost, func(key int) bool { return r.mustStore(f, key) }) || len(t.repeated) > 0 {
 			fmt.Fprint(w, " FAIL")
 			passed = false
 		}
 		fmt.Fprintln(w)
+	}
+	for _, k := range r.deaf {
+		fmt.Fprintf(w, "as expected, a stop has reported franz-go's old connection with acks 0, between the keys %d and %d\n", k.first, k.end)
 	}
 	for _, err := range r.unclean {
 		fmt.Fprintln(w, "FAIL", err)
