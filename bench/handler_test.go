@@ -12,34 +12,52 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy"
 )
 
-// A relayJob is what a relay does with each Produce request. The zero value does nothing.
+// A relayJob is what a relay does with each Produce request, or each Fetch response. The zero value does nothing.
 type relayJob string
 
 const (
 	viewJob relayJob = "View" // adds each partition to viewed
-	editJob relayJob = "Edit" // sets the timeout to editedTimeout
+	editJob relayJob = "Edit" // sets the timeout to editedTimeout, or the throttle time to editedThrottle
 )
 
-const editedTimeout = 10000
+const editedTimeout, editedThrottle = 10000, 5
+
+// widestFetch is the most partitions in a request of handlerLoads.
+const widestFetch = 50
 
 var handlerLoads = []load{
-	{name: "300 B, five in flight", size: 300, depth: 5},
-	{name: "16 KB, five in flight", size: 16e3, depth: 5},
-	{name: "1 MB, one in flight", size: 1e6, depth: 1},
+	{name: "a Produce of 300 B, five in flight", size: 300, depth: 5},
+	{name: "a Produce of 16 KB, five in flight", size: 16e3, depth: 5},
+	{name: "a Produce of 1 MB", size: 1e6, depth: 1},
+	{name: "a Fetch response of 300 B", key: fastcodec.Fetch, size: 300, depth: 1, partitions: 1, perTopic: 1},
+	{name: "a Fetch response of 16 KB in 50 partitions", key: fastcodec.Fetch, size: 16e3, depth: 1, partitions: widestFetch, perTopic: 19},
+	largeFetch("a Fetch response of 1 MB"),
 }
 
-// BenchmarkHandler is like BenchmarkRelay, for relays that read or change each Produce request.
-func BenchmarkHandler(b *testing.B) {
+// handlerRows returns a row for each load and job in a Server, and for those of Produce in a Link.
+func handlerRows() (rows []relayRow) {
 	for _, l := range handlerLoads {
+		l.byID = true
 		for _, job := range []relayJob{viewJob, editJob} {
 			name := fmt.Sprintf("%s of %s", job, l.name)
-			timeRelays(b, relayRow{load: l.named("Handler: " + name), job: job}, kafkawire, "tuned kmsg")
-			timeRelays(b, relayRow{load: l.named("Link: " + name), job: job, link: true}, kafkawire, "tuned kmsg")
+			rows = append(rows, relayRow{load: l.named("Server: " + name), job: job, server: true})
+			if l.key == fastcodec.Produce {
+				rows = append(rows, relayRow{load: l.named("Link: " + name), job: job, link: true})
+			}
 		}
+	}
+	return rows
+}
+
+// BenchmarkHandler is like BenchmarkRelay, for relays that read or change each Produce request or Fetch response.
+func BenchmarkHandler(b *testing.B) {
+	for _, row := range handlerRows() {
+		timeRelays(b, row, kafkawire, "tuned kmsg")
 	}
 }
 
@@ -50,39 +68,46 @@ func partitionSum(topicSize int, partition int32, records []byte) uint64 {
 	return uint64(topicSize + int(partition) + len(records))
 }
 
-func sumView(req *produce.Request) (sum uint64) {
+func sumProduce(req *produce.Request) (sum uint64) {
 	for p := range req.Partitions() {
 		sum += partitionSum(len(p.Topic()), p.Partition(), p.Records())
 	}
 	return sum
 }
 
-func sumKmsg(req *kmsg.ProduceRequest) (sum uint64) {
-	for i := range req.Topics {
-		t := &req.Topics[i]
-		for j := range t.Partitions {
-			sum += partitionSum(len(t.Topic), t.Partitions[j].Partition, t.Partitions[j].Records)
-		}
+func sumFetched(resp *fetch.Response) (sum uint64) {
+	for p := range resp.Partitions() {
+		sum += partitionSum(len(p.Topic()), p.Partition(), p.Records())
 	}
 	return sum
 }
 
 func setTimeout(d *produce.RequestData) { d.TimeoutMs = editedTimeout }
 
-// handler returns the Handler that does the job, or nil.
-func (job relayJob) handler() *proxy.Handler {
+func setThrottle(d *fetch.ResponseData) { d.ThrottleTimeMs = editedThrottle }
+
+// handler returns the Handler that does the job for an API, or nil.
+func (job relayJob) handler(key fastcodec.APIKey) *proxy.Handler {
 	var h proxy.Handler
-	switch job {
-	case viewJob:
-		h.HandleRequest(fastcodec.Produce, func(r *proxy.Request) {
-			if req, ok := r.View[produce.Request](); ok {
-				viewed.Add(sumView(req))
+	switch {
+	case job == "":
+		return nil
+	case key == fastcodec.Produce:
+		h.HandleRequest(key, func(r *proxy.Request) {
+			if job == editJob {
+				r.Edit[produce.Request](setTimeout)
+			} else if req, ok := r.View[produce.Request](); ok {
+				viewed.Add(sumProduce(req))
 			}
 		})
-	case editJob:
-		h.HandleRequest(fastcodec.Produce, func(r *proxy.Request) { r.Edit[produce.Request](setTimeout) })
 	default:
-		return nil
+		h.HandleResponse(key, func(r *proxy.Response) {
+			if job == editJob {
+				r.Edit[fetch.Response](setThrottle)
+			} else if resp, ok := r.View[fetch.Response](); ok {
+				viewed.Add(sumFetched(resp))
+			}
+		})
 	}
 	return &h
 }
@@ -92,27 +117,53 @@ func (job relayJob) onRequest(r *viewedRequest) error {
 	if job == editJob {
 		r.Edit[produce.Request](setTimeout)
 	} else if req, ok := r.View[produce.Request](); ok {
-		viewed.Add(sumView(req))
+		viewed.Add(sumProduce(req))
 	}
 	return nil
 }
 
-// viewByKmsg does viewJob for the body of a Produce request.
-func viewByKmsg(h kmsgHeader, body []byte) {
-	req, taken := parseByKmsg(h, body, true)
-	viewed.Add(sumKmsg(req.(*kmsg.ProduceRequest)))
-	taken.put()
+// sum does viewJob with kmsg, for the body of a Produce request or a Fetch response.
+func (n *namesByID) sum(h kmsgHeader, body []byte) (sum uint64) {
+	m, pool := pooledKmsg(len(body))
+	defer pool.Put(m)
+	m.of(h)
+	n.mu.RLock()
+	defer n.mu.RUnlock()
+	if h.key == kmsg.Produce {
+		must(m.produce.UnsafeReadFrom(body))
+		for i := range m.produce.Topics {
+			name, partitions := n.names[m.produce.Topics[i].TopicID], m.produce.Topics[i].Partitions
+			for j := range partitions {
+				sum += partitionSum(len(name), partitions[j].Partition, partitions[j].Records)
+			}
+		}
+		return sum
+	}
+	must(m.fetched.UnsafeReadFrom(body))
+	for i := range m.fetched.Topics {
+		name, partitions := n.names[m.fetched.Topics[i].TopicID], m.fetched.Topics[i].Partitions
+		for j := range partitions {
+			sum += partitionSum(len(name), partitions[j].Partition, partitions[j].RecordBatches)
+		}
+	}
+	return sum
 }
 
-// sumBursts returns what viewJob adds to viewed for the bursts.
-func sumBursts(bursts []burst) (sum uint64) {
-	for _, b := range bursts {
+// sum returns what viewJob adds to viewed for the first bursts of c.
+func (c conversation) sum(bursts int) (sum uint64) {
+	ids := namesByID{names: map[[16]byte]string{}}
+	for _, t := range topicsByID() {
+		ids.names[[16]byte(fastcodec.AppendUUID(nil, t.TopicID))] = string(t.Topic)
+	}
+	for _, b := range c.bursts[:bursts] {
 		for requests := slices.Concat(b.writes...); len(requests) > 0; {
 			end := fastcodec.SizePrefix + binary.BigEndian.Uint32(requests)
 			h, body, err := readKmsgHeader(requests[fastcodec.SizePrefix:end])
 			must(err)
-			req, _ := parseByKmsg(h, body, false)
-			sum += sumKmsg(req.(*kmsg.ProduceRequest))
+			if h.key == kmsg.Fetch {
+				body = c.responses[h.id][responseBodyStart:]
+			}
+			sum += ids.sum(h, body)
 			requests = requests[end:]
 		}
 	}
@@ -120,25 +171,19 @@ func sumBursts(bursts []burst) (sum uint64) {
 }
 
 func TestOnlyRelaysThatDoTheJobPassTheCheck(t *testing.T) {
-	for _, l := range handlerLoads {
-		for _, job := range []relayJob{viewJob, editJob} {
-			atClient, atBroker := relayRow{load: l, job: job}.conversations()
-			for name, x := range map[string]struct {
-				codec        string
-				link, passes bool
-			}{
-				"Handler":    {codec: kafkawire, passes: true},
-				"Link":       {codec: kafkawire, link: true, passes: true},
-				"tuned kmsg": {codec: "tuned kmsg", passes: true},
-				"io.Copy":    {codec: "io.Copy"},
-			} {
-				t.Run(fmt.Sprintf("%s of %s/%s", job, l.name, name), func(t *testing.T) {
-					p, broker := startRelayAlone(t, x.codec, relayRow{load: l, job: job, link: x.link})
-					if err := checkRelay(p, broker, false, atClient, atBroker); (err == nil) != x.passes {
-						t.Errorf("got %v, want to pass: %t", err, x.passes)
-					}
-				})
-			}
+	for _, row := range handlerRows() {
+		atClient, atBroker := row.conversations()
+		codecs := []string{kafkawire}
+		if row.server { // the others are the same beside a Link
+			codecs = append(codecs, "tuned kmsg", "io.Copy")
+		}
+		for _, codec := range codecs {
+			t.Run(row.name+"/"+codec, func(t *testing.T) {
+				p, broker := startRelayAlone(t, codec, row)
+				if err, passes := checkRelay(p, broker, false, atClient, atBroker), codec != "io.Copy"; (err == nil) != passes {
+					t.Errorf("got %v, want to pass: %t", err, passes)
+				}
+			})
 		}
 	}
 }

@@ -129,7 +129,7 @@ type kmsgHeader struct {
 func readKmsgHeader(payload []byte) (h kmsgHeader, body []byte, err error) {
 	r := kbin.Reader{Src: payload}
 	h = kmsgHeader{kmsg.Key(r.Int16()), r.Int16(), r.Int32()}
-	if h.key != kmsg.Produce && h.key != kmsg.Fetch && h.key != kmsg.Metadata || h.version != exchangeVersion {
+	if h.key != kmsg.Produce && h.key != kmsg.Fetch && h.key != kmsg.Metadata || h.version < namesVersion {
 		return h, nil, fmt.Errorf("unexpected API key %d or version %d", h.key, h.version)
 	}
 	r.Span(max(int(r.Int16()), 0))               // the client id

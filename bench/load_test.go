@@ -31,7 +31,12 @@ type load struct {
 	perTopic    int // a topic has from one to this many of them
 	topicPrefix string
 	timeout     int32 // of a Produce request in ms, unless it is 0
+	throttle    int32 // of a Fetch response in ms
+	byID        bool  // the requests have viewVersion, and so give topics by id
 }
+
+// firstTopics is how many numbers the first topic of a request can have. Its other topics have the following ones.
+const firstTopics = 1000
 
 // A burst has the requests that a connection sends before it waits for their responses.
 type burst struct {
@@ -43,12 +48,15 @@ type burst struct {
 // bursts returns different requests for about 2 MB of traffic, in 8 to 1,024 bursts.
 func (l load) bursts() []burst {
 	const partitionSize = 70 // in a request and its response
-	r := rand.New(rand.NewPCG(1, 2))
+	r, version := rand.New(rand.NewPCG(1, 2)), int16(exchangeVersion)
+	if l.byID {
+		version = viewVersion
+	}
 	all := make([]burst, min(max(2e6/((l.size+partitionSize*l.partitions)*l.depth), 8), 1024))
 	for i := range all {
 		b := &all[i]
 		for range l.depth {
-			h := fastcodec.RequestHeaderData{Key: l.key, Version: exchangeVersion, CorrelationID: r.Int32(), ClientID: []byte("checkout")}
+			h := fastcodec.RequestHeaderData{Key: l.key, Version: version, CorrelationID: r.Int32(), ClientID: []byte("checkout")}
 			frame, err := fastcodec.AppendRequest(nil, &h, l.request(r))
 			must(err)
 			pieces := max(l.pieces, 1)
@@ -77,16 +85,20 @@ func (l load) request(r *rand.Rand) fastcodec.Appender {
 	return l.produceRequest(r, size)
 }
 
-func (l load) topic(number int) []byte {
-	return fmt.Append(nil, l.topicPrefix+"orders.region-", number)
+func (l load) topic(number int) (name []byte, id fastcodec.UUID) {
+	if l.byID {
+		id = fastcodec.UUID{Hi: uint64(number), Lo: rand.NewPCG(1, uint64(number)).Uint64()}
+	}
+	return fmt.Append(nil, l.topicPrefix+"orders.region-", number), id
 }
 
 // eachPartition calls f for each of the load's partitions, which it spreads over topics at random.
-func (l load) eachPartition(r *rand.Rand, f func(topic []byte, partition int32)) {
-	for number, left := r.IntN(1000), l.partitions; left > 0; number++ {
-		topic, n := l.topic(number), min(1+r.IntN(l.perTopic), left)
+func (l load) eachPartition(r *rand.Rand, f func(topic []byte, id fastcodec.UUID, partition int32)) {
+	for number, left := r.IntN(firstTopics), l.partitions; left > 0; number++ {
+		topic, id := l.topic(number)
+		n := min(1+r.IntN(l.perTopic), left)
 		for p := range int32(n) {
-			f(topic, p)
+			f(topic, id, p)
 		}
 		left -= n
 	}
@@ -96,7 +108,7 @@ func (l load) eachPartition(r *rand.Rand, f func(topic []byte, partition int32))
 func (l load) produceRequest(r *rand.Rand, size int) fastcodec.Appender {
 	const requestOverhead, batchOverhead, recordOverhead = 50, 70, 10
 	d := produce.RequestData{Acks: -1, TimeoutMs: cmp.Or(l.timeout, 30000)}
-	topic := l.topic(r.IntN(1000))
+	topic, id := l.topic(r.IntN(firstTopics))
 	value := bytes.Repeat([]byte{byte(r.Uint32())}, 500)
 	partitions := r.Perm(logPartitions)[:1+r.IntN(2)]
 	for _, p := range partitions {
@@ -106,7 +118,7 @@ func (l load) produceRequest(r *rand.Rand, size int) fastcodec.Appender {
 		}
 		data, err := batch.Encode(records.None)
 		must(err)
-		d.AddPartition(topic, fastcodec.UUID{}, int32(p)).Records = data
+		d.AddPartition(topic, id, int32(p)).Records = data
 	}
 	return &d
 }
@@ -120,8 +132,8 @@ func (l load) fetchRequest(r *rand.Rand, size int) fastcodec.Appender {
 	}
 	d := fetch.NewRequestData()
 	d.MaxBytes = int32(size) // the proxy may lower a higher limit, and the relays must send the same bytes
-	l.eachPartition(r, func(topic []byte, partition int32) {
-		p := d.AddPartition(topic, fastcodec.UUID{}, partition)
+	l.eachPartition(r, func(topic []byte, id fastcodec.UUID, partition int32) {
+		p := d.AddPartition(topic, id, partition)
 		p.PartitionMaxBytes, sizes = sizes[0], sizes[1:]
 		p.FetchOffset = r.Int64N(fetchedPart - int64(p.PartitionMaxBytes))
 	})

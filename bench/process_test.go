@@ -19,6 +19,8 @@ import (
 	"runtime/debug"
 	"testing"
 	"time"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
 )
 
 var setupFlag = flag.String("setup", "", "run the server or relay that `JSON` describes instead of the tests")
@@ -28,12 +30,14 @@ type setup struct {
 	Codec             string
 	Heap, MemoryLimit int // bytes of live heap, and GOMEMLIMIT; 0 for neither
 
-	Upstream string   // the address of a broker, which makes the process a relay
-	Prefix   string   // of topics
-	Job      relayJob // for each Produce request
-	NoSplice bool     // the relay with kmsg reads each frame whole
-	BothTLS  bool     // the broker has TLS too, and kafkawire's relay is a proxy.Server
+	Upstream string           // the address of a broker, which makes the process a relay
+	Prefix   string           // of topics
+	Job      relayJob         // for each Produce request, or each Fetch response
+	Key      fastcodec.APIKey // of the load, which says which of these
+	NoSplice bool             // the relay with kmsg reads each frame whole
+	BothTLS  bool             // the broker has TLS too
 
+	Server    bool // kafkawire's relay is a proxy.Server
 	Link      bool // kafkawire's relay is a relay.Link
 	Unwrapped bool // kafkawire's relay doesn't call proxy.BeneathTLS
 }
@@ -123,10 +127,11 @@ func runProcess(s setup) {
 	}
 }
 
-// start starts serving, and returns the ports without and with TLS. A proxy.Server has only the second.
+// start starts serving, and returns the ports without and with TLS. A proxy.Server has only one.
 func (s setup) start() (port, tlsPort int64) {
-	if s.BothTLS && s.Codec == kafkawire {
-		return 0, startServerRelay(s)
+	if s.Server && s.Codec == kafkawire {
+		port = startServerRelay(s)
+		return port, port
 	}
 	serve := s.serveFunc()
 	return listen(serve, nil), listen(serve, selfSigned())

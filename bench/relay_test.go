@@ -23,6 +23,7 @@ type relayRow struct {
 	noSplice bool
 	bothTLS  bool // the broker has TLS too, and kafkawire is a proxy.Server
 
+	server    bool // kafkawire is a proxy.Server
 	link      bool // kafkawire is a relay.Link
 	unwrapped bool // kafkawire doesn't call proxy.BeneathTLS
 }
@@ -100,12 +101,12 @@ type conversation struct {
 
 // conversations builds both sides of a relay, each with its own names and addresses.
 func (row relayRow) conversations() (atClient, atBroker conversation) {
-	edited := row.load
-	edited.topicPrefix = row.prefix
+	client, broker := row.load, row.load
+	broker.topicPrefix = row.prefix
 	if row.job == editJob {
-		edited.timeout = editedTimeout
+		client.throttle, broker.timeout = editedThrottle, editedTimeout
 	}
-	return row.conversation(relayHost, relayPort), edited.conversation("kafka.internal.example", 9092)
+	return client.conversation(relayHost, relayPort), broker.conversation("kafka.internal.example", 9092)
 }
 
 // conversation returns the load with its responses. Broker n has the address host:port+n.
@@ -123,6 +124,9 @@ func (l load) conversation(host string, port int32) conversation {
 				c.responses[id], err = answerWithNewStructs(nil, requests[fastcodec.SizePrefix:end], log)
 			}
 			must(err)
+			if l.key == fastcodec.Fetch { // its body begins with the throttle time
+				binary.BigEndian.PutUint32(c.responses[id][responseBodyStart:], uint32(l.throttle))
+			}
 			requests = requests[end:]
 		}
 	}
@@ -136,8 +140,8 @@ func (l load) metadataResponse(id int32, host string, port int32) ([]byte, error
 		d.Brokers = append(d.Brokers, metadata.ResponseBrokerData{NodeID: n, Host: []byte(host), Port: port + n})
 	}
 	r := rand.New(rand.NewPCG(1, uint64(id)))
-	l.eachPartition(r, func(topic []byte, partition int32) {
-		p, replicas := d.AddPartition(topic, fastcodec.UUID{}, partition), nodes[r.IntN(4):][:3]
+	l.eachPartition(r, func(topic []byte, topicID fastcodec.UUID, partition int32) {
+		p, replicas := d.AddPartition(topic, topicID, partition), nodes[r.IntN(4):][:3]
 		p.LeaderID, p.LeaderEpoch, p.ReplicaNodes, p.IsrNodes = replicas[0], r.Int32N(100), replicas, replicas
 	})
 	h := fastcodec.ResponseHeaderData{Key: fastcodec.Metadata, Version: exchangeVersion, CorrelationID: id}
@@ -165,8 +169,13 @@ func startRelay(t testing.TB, codec string, row relayRow, atClient, atBroker con
 // startRelayAlone starts a relay, and returns the broker that it dials.
 func startRelayAlone(t testing.TB, codec string, row relayRow) (*process, *relayBroker) {
 	broker := startRelayBroker(t, row.bothTLS)
-	s := setup{Codec: codec, Upstream: broker.address.String(), Prefix: row.prefix, Job: row.job, NoSplice: row.noSplice, BothTLS: row.bothTLS, Link: row.link, Unwrapped: row.unwrapped}
-	return startProcess(t, s), broker
+	s := setup{Codec: codec, Upstream: broker.address.String(), Prefix: row.prefix, Job: row.job, Key: row.key, NoSplice: row.noSplice,
+		BothTLS: row.bothTLS, Server: row.server || row.bothTLS, Link: row.link, Unwrapped: row.unwrapped}
+	p := startProcess(t, s)
+	if row.byID {
+		introduceTopics(p)
+	}
+	return p, broker
 }
 
 // checkRelay returns an error unless the broker and the client get the bytes of their conversations,
@@ -194,7 +203,7 @@ func checkRelay(p *process, broker *relayBroker, secure bool, atClient, atBroker
 		wrong = errors.Join(wrong, expect(l.in, b.ids, "the client", atClient.responsesTo(b)))
 	}
 	if p.Job == viewJob {
-		if got, want := p.ask(reportNow).Viewed, sumBursts(atClient.bursts[:bursts]); got != want {
+		if got, want := p.ask(reportNow).Viewed, atClient.sum(bursts); got != want {
 			wrong = errors.Join(wrong, fmt.Errorf("the relay has read partitions with the sum %d, want %d", got, want))
 		}
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // A relayBroker is the broker to which a relay connects. It keeps the connections that carry a
-// load apart from those that a proxy.Server opens for itself.
+// load apart from those of introduceTopics, and those that a proxy.Server opens for itself.
 type relayBroker struct {
 	address *net.TCPAddr
 	clients chan net.Conn // those with a load
@@ -46,7 +46,7 @@ func startRelayBroker(t testing.TB, secure bool) *relayBroker {
 	return b
 }
 
-// admit tells from the first request whose connection it is: only loads have exchangeVersion.
+// admit tells from the first request whose connection it is: only loads have exchangeVersion or a later one.
 func (b *relayBroker) admit(conn net.Conn) {
 	head := make([]byte, 8) // size, key and version
 	if _, err := io.ReadFull(conn, head); err != nil {
@@ -54,8 +54,8 @@ func (b *relayBroker) admit(conn net.Conn) {
 		return
 	}
 	conn = peekedConn{conn, io.MultiReader(bytes.NewReader(head), conn)}
-	if binary.BigEndian.Uint16(head[6:]) != exchangeVersion {
-		answerAll(conn, b.answerServer)
+	if binary.BigEndian.Uint16(head[6:]) < exchangeVersion {
+		answerAll(conn, b.answerMetadata)
 		return
 	}
 	select {
@@ -73,15 +73,18 @@ type peekedConn struct {
 
 func (c peekedConn) Read(p []byte) (int, error) { return c.all.Read(p) }
 
-// answerServer tells a proxy.Server that this is the only broker. Without an answer, the Server
-// would ask again while it is measured. Any other request ends its connection.
-func (b *relayBroker) answerServer(out, frame []byte) ([]byte, error) {
+// answerMetadata says that this is the only broker. Without an answer, a proxy.Server would ask again while it is
+// measured. At namesVersion, it also lists the topics. Any other request ends its connection.
+func (b *relayBroker) answerMetadata(out, frame []byte) ([]byte, error) {
 	h, _, err := fastcodec.ParseRequest(frame[fastcodec.SizePrefix:])
 	if err != nil || h.Key() != fastcodec.Metadata {
 		return nil, io.EOF
 	}
 	d := metadata.NewResponseData()
 	d.Brokers = []metadata.ResponseBrokerData{{Host: []byte(b.address.IP.String()), Port: int32(b.address.Port)}}
+	if h.Version() == namesVersion {
+		d.Topics = topicsByID()
+	}
 	return fastcodec.AppendResponse(out, h.Reply(), &d)
 }
 
