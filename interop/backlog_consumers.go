@@ -90,7 +90,12 @@ func franzBacklog(ctx context.Context, read backlogRead, sink recordSink) error 
 	for p, start := range read.starts {
 		offsets[int32(p)] = kgo.NewOffset().At(start)
 	}
-	c, err := kgo.NewClient(kgo.SeedBrokers(read.bootstrap), kgo.FetchIsolationLevel(isolation), kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{read.topic: offsets}))
+	return franzRead(ctx, read, sink, kgo.FetchIsolationLevel(isolation), kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{read.topic: offsets}))
+}
+
+// franzRead reads the records that the options choose.
+func franzRead(ctx context.Context, read backlogRead, sink recordSink, options ...kgo.Opt) error {
+	c, err := kgo.NewClient(append(options, kgo.SeedBrokers(read.bootstrap))...)
 	if err != nil {
 		return err
 	}

@@ -30,6 +30,7 @@ var parts = []part{
 	{"router", nodes, (*interop).router},
 	{"relay", nodes, (*interop).relayed},
 	{"embedded", nodes, (*interop).embedded},
+	{"slow", nodes, (*interop).slow},
 	{"plain", nodes, (*interop).plainRound},
 	{"shifted", nodes, (*interop).shiftedRound},
 	{"tls", nodes, (*interop).tlsRound},

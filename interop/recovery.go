@@ -110,18 +110,28 @@ func (x *interop) recovery() (err error) {
 
 // prepare creates a gate's topics, and lets its share groups begin with the first record.
 func (r *recoveryRun) prepare(ctx context.Context, g gate) error {
-	req := kmsg.NewIncrementalAlterConfigsRequest()
+	var groups []string
 	for _, client := range r.readers {
-		req.Resources = append(req.Resources, kmsg.IncrementalAlterConfigsRequestResource{
-			ResourceType: kmsg.ConfigResourceTypeGroupConfig,
-			ResourceName: g.prefix + g.name + "-" + client + "-share",
-			Configs:      []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "share.auto.offset.reset", Value: new("earliest")}},
-		})
+		groups = append(groups, g.prefix+g.name+"-"+client+"-share")
 	}
-	if _, err := req.RequestWith(ctx, r.direct); err != nil {
+	if err := shareFromStart(ctx, r.direct, groups...); err != nil {
 		return err
 	}
 	return createTopics(ctx, kadm.NewClient(r.direct), 1, 1, g.prefix+g.name+"-open", g.prefix+g.name+"-secret")
+}
+
+// shareFromStart lets share groups begin with the first record.
+func shareFromStart(ctx context.Context, direct *kgo.Client, groups ...string) error {
+	req := kmsg.NewIncrementalAlterConfigsRequest()
+	for _, group := range groups {
+		req.Resources = append(req.Resources, kmsg.IncrementalAlterConfigsRequestResource{
+			ResourceType: kmsg.ConfigResourceTypeGroupConfig,
+			ResourceName: group,
+			Configs:      []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "share.auto.offset.reset", Value: new("earliest")}},
+		})
+	}
+	_, err := req.RequestWith(ctx, direct)
+	return err
 }
 
 // start starts a client, and notes its deliveries. The log gets all else that it prints.
