@@ -26,10 +26,16 @@ const (
 	slowTopic = "slow"
 	slowWait  = 100 * time.Millisecond
 	slowBatch = 20
-	// slowRecords is the number per partition. Editing them takes 32 s, which is longer than a share lock,
-	// and than any client but librdkafka waits for a response.
-	slowRecords = 320
 )
+
+// slowRecords returns the number per partition. Editing them takes 16 s, which is longer than franz-go waits for a response.
+// With -full it takes 64 s, which is longer than any client waits, and than a share lock lasts.
+func (x *interop) slowRecords() int {
+	if x.full {
+		return 640
+	}
+	return 160
+}
 
 // A slowConsumer reads the topic. group is a name for its group, if it needs one.
 type slowConsumer func(ctx context.Context, group string, read backlogRead, sink recordSink) error
@@ -99,7 +105,7 @@ func (x *interop) slow() error {
 	if err := shareFromStart(x.ctx, direct, "slow-franz-share", "slow-java-share"); err != nil {
 		return err
 	}
-	if err := fillSlowTopic(x.ctx, direct); err != nil {
+	if err := fillSlowTopic(x.ctx, direct, x.slowRecords()); err != nil {
 		return err
 	}
 	results := make(chan error)
@@ -113,11 +119,11 @@ func (x *interop) slow() error {
 }
 
 // fillSlowTopic creates the topic, with a partition at each broker.
-func fillSlowTopic(ctx context.Context, direct *kgo.Client) error {
+func fillSlowTopic(ctx context.Context, direct *kgo.Client, perPartition int) error {
 	if err := createTopics(ctx, kadm.NewClient(direct), nodes, 1, slowTopic); err != nil {
 		return err
 	}
-	for range slowRecords / slowBatch {
+	for range perPartition / slowBatch {
 		var batches []*kgo.Record
 		for i := range int32(nodes * slowBatch) {
 			batches = append(batches, &kgo.Record{Topic: slowTopic, Partition: i % nodes, Value: []byte("stored")})
@@ -144,9 +150,9 @@ func (x *interop) readSlowly(name string, consume slowConsumer) error {
 		return err
 	}
 	defer s.Close()
-	ctx, cancel := context.WithTimeout(x.ctx, 5*slowRecords*slowWait)
+	ctx, cancel := context.WithTimeout(x.ctx, 3*time.Minute)
 	defer cancel()
-	read := backlogRead{bootstrap: s.Addr().String(), topic: slowTopic, starts: make([]int64, nodes), count: nodes * slowRecords}
+	read := backlogRead{bootstrap: s.Addr().String(), topic: slowTopic, starts: make([]int64, nodes), count: nodes * x.slowRecords()}
 	var mu sync.Mutex
 	got, begun := map[[2]int64]bool{}, time.Now()
 	err = consume(ctx, "slow-"+name, read, func(partition int32, r backlogRecord) error {
