@@ -19,12 +19,32 @@ func suggestName(name string, tag *tag) string {
 	case slices.Contains(knownOptions, name):
 		return "an option follows a comma"
 	}
+	if place := newPlace(name, tag.offered); place != "" {
+		return "it is now " + place
+	}
 	far := func(f *schema.Field) int { return min(distance(name, f.GoName), distance(name, f.Name)) }
 	f := slices.MinFunc(tag.offered, func(f, g *schema.Field) int { return far(f) - far(g) })
 	if tag.blank && hasErrorCode(f) {
 		return fmt.Sprintf("remove it, and if you mean %s, give that a field of its own", f.GoName)
 	}
 	return fmt.Sprintf("did you mean %s?", f.GoName)
+}
+
+// newPlace returns the place in one of the fields to which the value of an old field has moved, or "".
+func newPlace(name string, fields []*schema.Field) string {
+	was := func(f *schema.Field) bool { return f.OldName != "" && strings.EqualFold(f.OldName, name) }
+	for _, array := range fields {
+		if array.Struct == nil && was(array) {
+			return "an element of " + array.GoName
+		}
+		if array.Struct == nil {
+			continue
+		}
+		if i := slices.IndexFunc(array.Struct.Fields, was); i >= 0 {
+			return array.Struct.Fields[i].GoName + " in each element of " + array.GoName
+		}
+	}
+	return ""
 }
 
 // suggestType returns the start of a remedy for a TYPE that the package lacks.

@@ -82,28 +82,31 @@ func TestResponseHasTheNameOfItsRequestAtEveryVersion(t *testing.T) {
 func TestEachHandlerGetsTheNameThatItHasForwarded(t *testing.T) {
 	const prefix = "tenant."
 	for version := int16(0); fastcodec.FindCoordinator.HasVersion(version); version++ {
-		var outer, inner []string
+		var outer, edited, inner []string
 		prefixes := handle(fastcodec.FindCoordinator, func(r *Request) {
 			r.Edit[findcoordinator.Request](func(d *findcoordinator.RequestData) {
 				d.CoordinatorKeys[0] = append([]byte(prefix), d.CoordinatorKeys[0]...)
 			})
 		})
 		prefixes.HandleResponse(fastcodec.FindCoordinator, func(r *Response) {
-			if r.Value == nil {
-				r.Value = true
-				r.Hold()
-				return
-			}
 			r.Edit[findcoordinator.Response](func(d *findcoordinator.ResponseData) {
 				d.Coordinators[0].Key = d.Coordinators[0].Key[len(prefix):]
 			})
+			if m, ok := r.View[findcoordinator.Response](); ok {
+				key, _ := m.Coordinators().At(0).Key()
+				edited = append(edited, string(key))
+			}
+			if r.Value == nil { // the second call begins anew
+				r.Value = true
+				r.Hold()
+			}
 		})
 		o := Options{Handler: Chain(notingEchoes(&outer), prefixes, notingEchoes(&inner))}
 		o.Edits.Groups = rewrite.Prefix("shop.")
 		c := newTrial(t, newProxy(t, o))
 		c.ask(fastcodec.FindCoordinator, version, echoed[fastcodec.FindCoordinator]([]byte("g")))
 		c.resumeAndAnswer()
-		if got, want := fmt.Sprint(outer, inner, c.err), "[g true] [tenant.g true] <nil>"; got != want {
+		if got, want := fmt.Sprint(outer, edited, inner, c.err), "[g true] [g g] [tenant.g true] <nil>"; got != want {
 			t.Errorf("v%d: got %s, want %s", version, got, want)
 		}
 	}
@@ -134,7 +137,7 @@ func TestQueuedRequestsKeepTheirOwnNamesAndSoDoCopies(t *testing.T) {
 	var want, got []string
 	for range 3 { // later rounds reuse the memory
 		for range 4 {
-			name := fmt.Sprint("group-", len(want))
+			name := strings.Repeat("g", len(want))
 			want = append(want, name)
 			body := encoded(t, echoed[fastcodec.FindCoordinator]([]byte(name)), 2)
 			c.fromClient(parcel{t, fastcodec.FindCoordinator, 2, false, body}.frame(int32(len(want))))
@@ -144,7 +147,9 @@ func TestQueuedRequestsKeepTheirOwnNamesAndSoDoCopies(t *testing.T) {
 		}
 	}
 	for _, d := range copies {
-		got = append(got, string(d.Coordinators[0].Key))
+		if key := d.Coordinators[0].Key; key != nil {
+			got = append(got, string(key))
+		}
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)

@@ -143,28 +143,38 @@ func (g *writer) echoAccessor(s *slots.Struct, f *slots.Field, lacked string) {
 	g.p("}\n")
 }
 
-// echoBefore returns the first version at which the message names its elements, or 0 if all versions do.
-func (g *writer) echoBefore() int16 {
-	for _, s := range g.m.Schema.Structs {
-		if slices.ContainsFunc(s.Fields, func(f *schema.Field) bool { return f.Echo }) {
-			return s.BareBefore
+// echo returns the name that old versions of the message lack, and the array whose elements have it. Usually both are nil.
+func (g *writer) echo() (name, array *schema.Field) {
+	for _, array := range g.m.Root.Schema.Fields {
+		if array.Struct == nil {
+			continue
+		}
+		if i := slices.IndexFunc(array.Struct.Fields, func(f *schema.Field) bool { return f.Echo }); i >= 0 {
+			return array.Struct.Fields[i], array
 		}
 	}
-	return 0
+	return nil, nil
 }
 
 // nameEcho writes the response's view.Echo, and the view's method for it.
 func (g *writer) nameEcho() {
-	if g.echoBefore() == 0 {
+	name, array := g.echo()
+	if name == nil {
 		return
 	}
 	g.p("func init() {")
 	g.p("view.Echoes[fastcodec.%s] = view.Echo{", schema.GoName(g.m.Schema.API.Name))
-	g.p("Before: %d,", g.echoBefore())
+	g.p("Before: %d,", array.SingleBefore)
 	g.p("Name: func(m fastcodec.Message, names *view.Names) {")
 	g.p("if m, ok := m.(interface{ nameEcho(*view.Names) }); ok {")
 	g.p("m.nameEcho(names)")
 	g.p("}")
+	g.p("},")
+	g.p("In: func(x fastcodec.Appender) []byte {")
+	g.p("if x, ok := x.(*ResponseData); ok && len(x.%s) == 1 {", array.GoName)
+	g.p("return x.%s[0].%s", array.GoName, name.GoName)
+	g.p("}")
+	g.p("return nil")
 	g.p("},")
 	g.p("}")
 	g.p("}\n")

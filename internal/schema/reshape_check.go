@@ -118,3 +118,33 @@ func sameRole(f, g *Field) bool {
 	}
 	return f.Role == g.Role && f.Endpoint == g.Endpoint && f.Enum == g.Enum && slices.Equal(kinds(f), kinds(g))
 }
+
+// checkEchoes returns an error unless the proxy can take the name that an old response lacks from the start of its request.
+func (m *Message) checkEchoes() error {
+	for _, s := range m.Structs {
+		var echoes []string
+		for _, f := range s.Fields {
+			if f.Echo {
+				echoes = append(echoes, f.Name)
+			}
+		}
+		for v := m.Valid.Min; echoes != nil && s.IsBare(v); v++ {
+			if len(echoes) > 1 || !m.API.Messages[0].beginsWithOldName(v) {
+				return fmt.Errorf("%s: old versions lack the names %v, but can get only one, with which the old request must begin", m.Name, echoes)
+			}
+		}
+	}
+	return nil
+}
+
+// beginsWithOldName reports whether the first field of a version has the mark into, and is a name. m may be reshaped.
+func (m *Message) beginsWithOldName(version int16) bool {
+	f := FieldsAt(m.Root, version)[0]
+	if f.Into == "" && !f.IsSingle(version) {
+		return false
+	}
+	if f.IsSingle(version) && f.Struct != nil {
+		f = FieldsAt(f.Struct, version)[0]
+	}
+	return f.Type == String && f.Entities != nil
+}

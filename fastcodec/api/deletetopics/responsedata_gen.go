@@ -33,7 +33,7 @@ func NewResponseData() ResponseData { return ResponseData{} }
 // NewResponseTopicData sets.
 type ResponseTopicData struct {
 	// Topic is the name of the topic; can be null after an error, if the client sent a UUID.
-	// Kafka's Name, can be null version 6 only.
+	// Kafka's Name, can be null at version 6 only.
 	Topic []byte `kafka:"Name string null 6+"`
 	// TopicID is the UUID of the topic; can be zero after an error, if the client sent a
 	// name. Version 6 only.

@@ -19,7 +19,7 @@ type ResponseData struct {
 	ThrottleTimeMs int32
 	// ErrorCode is the error that affects the whole request; 0 if there is none. From
 	// version 3. If it is set, other versions need Results.ErrorCode to be set.
-	// layout.AppendRefusal writes an error at any version.
+	// layout.AppendRefusal sets that for each element of a request.
 	ErrorCode fastcodec.ErrorCode `kafka:"ErrorCode 3+ ignorable kept ErrorCode twin Results.ErrorCode"`
 	// Results are the log directories of the broker.
 	Results []ResponseResultData

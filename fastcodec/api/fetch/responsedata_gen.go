@@ -20,7 +20,7 @@ type ResponseData struct {
 	ThrottleTimeMs int32 `kafka:"ThrottleTimeMs 1+ ignorable"`
 	// ErrorCode is the error of the request or its session; 0 if there is none. From version
 	// 7. If it is set, other versions need Topics.Partitions.ErrorCode to be set.
-	// layout.AppendRefusal writes an error at any version.
+	// layout.AppendRefusal sets that for each element of a request.
 	ErrorCode fastcodec.ErrorCode `kafka:"ErrorCode 7+ ignorable kept ErrorCode twin Topics.Partitions.ErrorCode"`
 	// SessionID is the ID of the fetch session to use in the next request; 0 if there is
 	// none, so that the next SessionEpoch must be 0 or -1. From version 7.

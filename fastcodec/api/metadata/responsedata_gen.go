@@ -32,8 +32,8 @@ type ResponseData struct {
 	ClusterAuthorizedOperations int32 `kafka:"ClusterAuthorizedOperations 8-10 = -2147483648"`
 	// ErrorCode is the error that affects the whole request; 0 if there is none;
 	// REBOOTSTRAP_REQUIRED tells the client to bootstrap again. Version 13 only. If it is
-	// set, other versions need Topics.ErrorCode to be set. layout.AppendRefusal writes an
-	// error at any version.
+	// set, other versions need Topics.ErrorCode to be set. layout.AppendRefusal sets that
+	// for each element of a request.
 	ErrorCode fastcodec.ErrorCode `kafka:"ErrorCode 13+ ignorable kept ErrorCode twin Topics.ErrorCode"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

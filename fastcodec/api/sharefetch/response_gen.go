@@ -176,7 +176,7 @@ func (l ResponseTopics) All() iter.Seq[ResponseTopic] {
 //	AcknowledgeErrorCode     int16
 //	AcknowledgeErrorMessage  string                    can be null
 //	CurrentLeader            ResponseCurrentLeader
-//	Records                  records                   can be null version 0 only
+//	Records                  records                   can be null at version 0 only
 //	AcquiredRecords          []ResponseAcquiredRecord
 type ResponsePartition struct {
 	m     *view.Core
@@ -214,7 +214,7 @@ func (v ResponsePartition) CurrentLeader() ResponseCurrentLeader {
 }
 
 // Records are the record batches; the member must skip control batches, and all records
-// that AcquiredRecords does not contain. Can be null version 0 only.
+// that AcquiredRecords does not contain. Can be null at version 0 only.
 func (v ResponsePartition) Records() []byte { return v.m.Bytes(v.s[6], v.s[7]) }
 
 // AcquiredRecords are the ranges of offsets that are locked for this member; it must

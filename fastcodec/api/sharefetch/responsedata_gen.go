@@ -398,7 +398,7 @@ type ResponsePartitionData struct {
 	// NOT_LEADER_OR_FOLLOWER or FENCED_LEADER_EPOCH.
 	CurrentLeader ResponseCurrentLeaderData
 	// Records are the record batches; the member must skip control batches, and all records
-	// that AcquiredRecords does not contain. Can be null version 0 only.
+	// that AcquiredRecords does not contain. Can be null at version 0 only.
 	Records []byte `kafka:"Records records null 0"`
 	// AcquiredRecords are the ranges of offsets that are locked for this member; it must
 	// acknowledge offsets without a record too, with type 0.
