@@ -49,7 +49,10 @@ func TestOldElementRefusesWhatItWouldLose(t *testing.T) {
 	wantError(t, &deletetopics.RequestData{Topics: []deletetopics.RequestTopicData{{Topic: ordersName, TopicID: ordersID}}}, 5, "Topics[0].TopicId: field not in this version: want version 6 or later, or the default")
 	wantError(t, &leavegroup.RequestData{Members: []leavegroup.RequestMemberData{{GroupInstanceID: []byte("i")}}}, 2, "Members[0].GroupInstanceId: field not in this version: want version 3 or later, or the default, null, as in the library's constructor")
 	wantError(t, &addpartitionstotxn.RequestData{Transactions: []addpartitionstotxn.RequestTransactionData{{VerifyOnly: true}}}, 3, "Transactions[0].VerifyOnly: field not in this version: want version 4 or later, or the default")
-	wantError(t, &deletetopics.RequestData{Topics: []deletetopics.RequestTopicData{{UnknownTags: tags}}}, 5, "Topics[0].tagged_fields: tagged fields not supported in this version")
+	tagged := deletetopics.RequestData{Topics: []deletetopics.RequestTopicData{{UnknownTags: tags}}}
+	if _, err := tagged.AppendTo(nil, 5); !errors.Is(err, fastcodec.ErrTagsNotSupported) {
+		t.Errorf("an element with tags: got %v", err)
+	}
 	written(t, &deletetopics.RequestData{UnknownTags: tags}, 5) // the message has its own section
 }
 
