@@ -26,6 +26,7 @@ const (
 	slowTopic = "slow"
 	slowWait  = 100 * time.Millisecond
 	slowBatch = 20
+	slowValue = "edited"
 )
 
 // slowRecords returns the number per partition. Editing them takes 16 s, which is longer than franz-go waits for a response.
@@ -108,9 +109,21 @@ func (x *interop) slow() error {
 	if err := fillSlowTopic(x.ctx, direct, x.slowRecords()); err != nil {
 		return err
 	}
+	var edits rewrite.Edits
+	edits.Records.Response = func(rewrite.Topic) func(records.Record, *records.Edit) {
+		return func(_ records.Record, e *records.Edit) {
+			time.Sleep(slowWait)
+			e.ReplaceValue([]byte(slowValue))
+		}
+	}
+	s, err := x.startServer(proxy.Options{Edits: edits})
+	if err != nil {
+		return err
+	}
+	defer s.Close()
 	results := make(chan error)
 	for name, consume := range consumers {
-		go func() { results <- x.readSlowly(name, consume) }()
+		go func() { results <- x.readSlowly(name, s.Addr().String(), consume) }()
 	}
 	for range consumers {
 		err = errors.Join(err, <-results)
@@ -135,28 +148,15 @@ func fillSlowTopic(ctx context.Context, direct *kgo.Client, perPartition int) er
 	return nil
 }
 
-// readSlowly checks one consumer. It gets its own proxy, or the result would depend on the number of processors.
-func (x *interop) readSlowly(name string, consume slowConsumer) error {
-	edited := []byte("edited")
-	var edits rewrite.Edits
-	edits.Records.Response = func(rewrite.Topic) func(records.Record, *records.Edit) {
-		return func(_ records.Record, e *records.Edit) {
-			time.Sleep(slowWait)
-			e.ReplaceValue(edited)
-		}
-	}
-	s, err := x.startServer(proxy.Options{Edits: edits})
-	if err != nil {
-		return err
-	}
-	defer s.Close()
+// readSlowly checks one consumer.
+func (x *interop) readSlowly(name, bootstrap string, consume slowConsumer) error {
 	ctx, cancel := context.WithTimeout(x.ctx, 3*time.Minute)
 	defer cancel()
-	read := backlogRead{bootstrap: s.Addr().String(), topic: slowTopic, starts: make([]int64, nodes), count: nodes * x.slowRecords()}
+	read := backlogRead{bootstrap: bootstrap, topic: slowTopic, starts: make([]int64, nodes), count: nodes * x.slowRecords()}
 	var mu sync.Mutex
 	got, begun := map[[2]int64]bool{}, time.Now()
 	err = consume(ctx, "slow-"+name, read, func(partition int32, r backlogRecord) error {
-		if r.crc != crc32.ChecksumIEEE(edited) {
+		if r.crc != crc32.ChecksumIEEE([]byte(slowValue)) {
 			return fmt.Errorf("partition %d: offset %d isn't edited", partition, r.offset)
 		}
 		mu.Lock()

@@ -13,7 +13,7 @@ import (
 )
 
 // shareGrowth is the factor by which MaxBytes may grow per response, since a few records say little about the next ones.
-// It takes five requests from one record to the 500 that clients ask for by default.
+// It takes five requests from one record to the 500 that clients ask for by default, and more if most partitions are idle.
 const shareGrowth = 4
 
 // A shareTime has the speed at which a session's ShareFetch responses are edited.
@@ -47,7 +47,11 @@ func (t *shareTime) finish(frame []byte, version int16, maxBytes int64) {
 	for p := range views[0].Partitions() {
 		size += int64(len(p.Records()))
 	}
-	if size > 0 {
-		t.bytes = min(size*int64(working.EditTime)/int64(spent), shareGrowth*max(size, maxBytes))
+	if size == 0 {
+		return
+	}
+	t.bytes = min(size*int64(working.EditTime)/int64(spent), shareGrowth*max(size, maxBytes))
+	if spent < working.EditTime { // the time may be a cost per response, which a second batch wouldn't add to
+		t.bytes = max(t.bytes, 2*size)
 	}
 }

@@ -1,4 +1,4 @@
-// Package slowtest has the tests of the proxy's and a Link's deadlines.
+// The tests of the proxy's and a Link's deadlines are in package slowtest.
 
 package rewrite
 

@@ -114,6 +114,8 @@ type broker struct {
 
 	mu     sync.Mutex
 	shared []sharedBatch
+
+	minBytes, maxBytes int32 // of the latest ShareFetch
 }
 
 // A sharedBatch is the state of a batch in the share group.
@@ -175,6 +177,7 @@ func (b *broker) fetch(req *fetch.Request) *fetch.ResponseData {
 func (b *broker) shareFetch(req *sharefetch.Request) *sharefetch.ResponseData {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.minBytes, b.maxBytes = req.MinBytes(), req.MaxBytes()
 	resp := sharefetch.NewResponseData()
 	p := resp.AddPartition(topicID, 0)
 	p.Records = []byte{}

@@ -96,3 +96,36 @@ func TestShareFetchThatNoFunctionGetsKeepsItsSize(t *testing.T) {
 		}
 	})
 }
+
+func TestCostPerResponseDoesNotKeepAShareConsumerAtOneBatch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		blocks := onFetches(func(*proxy.Response) { time.Sleep(1500 * time.Millisecond) })
+		// Nine requests double one record to 500.
+		if got := readShared(t, proxyWith(proxy.Options{Handler: blocks}), newBroker(1000, 1)); got > 9+2 {
+			t.Errorf("%d requests, want at most 11", got)
+		}
+	})
+}
+
+// A broker waits until the partitions have MinBytes, but counts only each one's part of MaxBytes.
+func TestOnePartitionCanSatisfyMinBytes(t *testing.T) {
+	const partitions = 12
+	synctest.Test(t, func(t *testing.T) {
+		b := newBroker(1000, 1)
+		c := connect(t, withEdits(taking(time.Millisecond).choose), b)
+		for epoch := range int32(4) {
+			req := sharefetch.NewRequestData()
+			req.GroupID, req.MemberID = []byte("workers"), []byte("AAAAAAAAAAAAAAAAAAAAAQ")
+			req.ShareSessionEpoch, req.MinBytes, req.MaxBytes, req.MaxRecords = epoch, 64<<10, 50<<20, 500
+			for p := range int32(partitions) {
+				req.AddPartition(topicID, p)
+			}
+			must(0, c.ask(&req, 1, new(sharefetch.Response), shareLock))
+			b.mu.Lock()
+			if b.minBytes < 1 || b.minBytes > b.maxBytes/partitions {
+				t.Errorf("the broker gets MinBytes %d and MaxBytes %d", b.minBytes, b.maxBytes)
+			}
+			b.mu.Unlock()
+		}
+	})
+}
