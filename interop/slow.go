@@ -155,7 +155,7 @@ func (x *interop) readSlowly(name, bootstrap string, consume slowConsumer) error
 	read := backlogRead{bootstrap: bootstrap, topic: slowTopic, starts: make([]int64, nodes), count: nodes * x.slowRecords()}
 	var mu sync.Mutex
 	got, begun := map[[2]int64]bool{}, time.Now()
-	err = consume(ctx, "slow-"+name, read, func(partition int32, r backlogRecord) error {
+	err := consume(ctx, "slow-"+name, read, func(partition int32, r backlogRecord) error {
 		if r.crc != crc32.ChecksumIEEE([]byte(slowValue)) {
 			return fmt.Errorf("partition %d: offset %d isn't edited", partition, r.offset)
 		}
