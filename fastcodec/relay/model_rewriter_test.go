@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
@@ -44,7 +45,7 @@ func (m *model) planRewrite(s sent, frame string) (want string, pieces int, want
 	switch action := m.r.IntN(12); {
 	case action == 0:
 		err, wantErr = errProgram, errProgram.Error()
-	case action == 1:
+	case action == 1 && !life.Debug: // debug builds panic at a part of a frame
 		edited, wantErr = frame[:len(frame)-1], "exactly one frame"
 	case action == 2 && s.acks0:
 		edited, want = produceWith(s.version, s.id, -1), produceWith(s.version, s.id, 0)
