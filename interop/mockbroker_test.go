@@ -114,7 +114,8 @@ func TestMockBrokerAnswersAsKafka(t *testing.T) {
 			h.Attributes, h.ProducerID, h.ProducerEpoch, h.BaseSequence = records.TransactionalBit, 5, 0, 0
 		}, 1, kerr.TransactionalIDAuthorizationFailed},
 		{"two batches", records.None, func(*records.BatchHeader, *records.RecordData) {}, 2, kerr.InvalidRecord},
-		{"repeated offset", records.Gzip, func(_ *records.BatchHeader, d *records.RecordData) { d.OffsetDelta = 0 }, 1, kerr.UnknownServerError},
+		{"repeated offset", records.Gzip, func(_ *records.BatchHeader, d *records.RecordData) { d.OffsetDelta = 0 }, 1, kerr.InvalidRecord},
+		{"skipped offsets", records.None, func(_ *records.BatchHeader, d *records.RecordData) { d.OffsetDelta = 1000 }, 1, kerr.InvalidRecord},
 		{"valid", records.Gzip, func(*records.BatchHeader, *records.RecordData) {}, 1, nil},
 	} {
 		h, second := records.NewBatchHeader(), records.RecordData{OffsetDelta: 1}
