@@ -1,4 +1,4 @@
-// Package slowtest checks that consumers get their records from behind slow record functions.
+// Package slowtest checks that consumers get their records even if a record function is slow.
 // All its tests run on the fake clock of package synctest.
 package slowtest
 
