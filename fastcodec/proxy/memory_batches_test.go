@@ -43,12 +43,24 @@ func servePipes(t *testing.T, p *Proxy) (client, broker net.Conn) {
 }
 
 func TestHoldKeepsNoMemoryOfAnEarlierFrame(t *testing.T) {
+	t.Run("unchanged", func(t *testing.T) { holdAfterLargeFrame(t, func(*Request) {}) })
+	t.Run("shrunk", func(t *testing.T) {
+		holdAfterLargeFrame(t, func(r *Request) {
+			r.Edit[produce.Request](func(d *produce.RequestData) { d.Topics[0].Partitions[0].Records = []byte{} })
+		})
+	})
+}
+
+// holdAfterLargeFrame passes a large request to first, and pauses the next one.
+func holdAfterLargeFrame(t *testing.T, first func(*Request)) {
 	synctest.Test(t, func(t *testing.T) {
 		held := make(chan struct{})
 		p := busyProxy(t, handle(fastcodec.Produce, func(r *Request) {
 			if req, ok := r.View[produce.Request](); ok && req.Topics().At(0).Partitions().At(0).Partition() == 1 {
 				r.Hold()
 				close(held)
+			} else {
+				first(r)
 			}
 		}), 1<<20)
 		client, _ := servePipes(t, p)
