@@ -198,3 +198,19 @@ func TestEchoAllocatesNothing(t *testing.T) {
 		t.Errorf("%d allocations, and %d responses with the name", n, named)
 	}
 }
+
+func TestNameInATypeThatEmbedsTheStructReachesLaterViews(t *testing.T) {
+	var got string
+	h := new(Handler)
+	h.HandleResponse(AnyAPI, func(r *Response) {
+		var own struct{ findcoordinator.ResponseData }
+		own.Coordinators = []findcoordinator.ResponseCoordinatorData{{Key: []byte("edited")}}
+		r.Replace(&own)
+		name, _ := echoOf(r)
+		got = string(name)
+	})
+	newTrial(t, newProxy(t, Options{Handler: h})).ask(fastcodec.FindCoordinator, 2, echoed[fastcodec.FindCoordinator]([]byte("g")))
+	if got != "edited" {
+		t.Errorf("got %q", got)
+	}
+}

@@ -171,14 +171,20 @@ func (g *writer) nameEcho() {
 	g.p("}")
 	g.p("},")
 	g.p("In: func(x fastcodec.Appender) []byte {")
-	g.p("if x, ok := x.(*ResponseData); ok && len(x.%s) == 1 {", array.GoName)
-	g.p("return x.%s[0].%s", array.GoName, name.GoName)
+	g.p("if x, ok := x.(interface{ echo() []byte }); ok {")
+	g.p("return x.echo()")
 	g.p("}")
 	g.p("return nil")
 	g.p("},")
 	g.p("}")
 	g.p("}\n")
 	g.p("func (m *Response) nameEcho(names *view.Names) { m.c.SetNames(names) }\n")
+	g.p("func (x *ResponseData) echo() []byte {")
+	g.p("if len(x.%s) != 1 {", array.GoName)
+	g.p("return nil")
+	g.p("}")
+	g.p("return x.%s[0].%s", array.GoName, name.GoName)
+	g.p("}\n")
 }
 
 // shapeFacts returns the words for the struct tag of f that follow from its message's shapes.
