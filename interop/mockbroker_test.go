@@ -20,8 +20,11 @@ import (
 // With KAFKAWIRE_BROKER set to a cluster of one node, the test asks that in place of the mock.
 func TestMockBrokerAnswersAsKafka(t *testing.T) {
 	address, ctx, topic := os.Getenv("KAFKAWIRE_BROKER"), t.Context(), "mock-"+kafkaID()
+	// Kafka 4.4.0 has no rule for offset deltas. The mock answers as its later releases do.
+	var repeated, skipped error = kerr.UnknownServerError, nil
 	if address == "" {
 		address = example(t, "mockbroker")
+		repeated, skipped = kerr.InvalidRecord, kerr.InvalidRecord
 	}
 	must := func(err error) {
 		t.Helper()
@@ -114,8 +117,8 @@ func TestMockBrokerAnswersAsKafka(t *testing.T) {
 			h.Attributes, h.ProducerID, h.ProducerEpoch, h.BaseSequence = records.TransactionalBit, 5, 0, 0
 		}, 1, kerr.TransactionalIDAuthorizationFailed},
 		{"two batches", records.None, func(*records.BatchHeader, *records.RecordData) {}, 2, kerr.InvalidRecord},
-		{"repeated offset", records.Gzip, func(_ *records.BatchHeader, d *records.RecordData) { d.OffsetDelta = 0 }, 1, kerr.InvalidRecord},
-		{"skipped offsets", records.None, func(_ *records.BatchHeader, d *records.RecordData) { d.OffsetDelta = 1000 }, 1, kerr.InvalidRecord},
+		{"repeated offset", records.Gzip, func(_ *records.BatchHeader, d *records.RecordData) { d.OffsetDelta = 0 }, 1, repeated},
+		{"skipped offsets", records.None, func(_ *records.BatchHeader, d *records.RecordData) { d.OffsetDelta = 1000 }, 1, skipped},
 		{"valid", records.Gzip, func(*records.BatchHeader, *records.RecordData) {}, 1, nil},
 	} {
 		h, second := records.NewBatchHeader(), records.RecordData{OffsetDelta: 1}
